@@ -42,7 +42,7 @@ failure_verdict verdict_on_code(errc code) {
 }  // namespace
 
 failure_cause cause_of_number(std::uint32_t number) noexcept {
-  const bool is_known = number <= static_cast<std::uint32_t>(failure_cause::ended_actor);
+  const bool is_known = number <= static_cast<std::uint32_t>(failure_cause::reused_key);
   return is_known ? static_cast<failure_cause>(number) : failure_cause::unknown;
 }
 

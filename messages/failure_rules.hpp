@@ -26,6 +26,7 @@ enum class detail::failure_cause : std::uint8_t {
   server_state = 12,  // Another server refuses it for now, for a conflict or for its credentials.
   route = 13,         // The way to another node: its limits, or no member that takes the call.
   ended_actor = 14,   // A spawned actor has ended, or the receiver of a notice.
+  reused_key = 15,    // Its idempotency key belongs to another request.
 };
 using detail::failure_cause;
 

@@ -33,7 +33,7 @@ class incoming_calls final : private incoming_sends::receivers {
   void count_first_attempts(std::uint64_t count) {
     for (; count > 0; --count) budget_.first_attempt(parts_.context.now);
   }
-  /// For an erasure. A key in memory drops the chosen timers, and a stored key with chosen work is read anew.
+  /// For an erasure. The keys in memory drop the chosen timers.
   void forget_work(const work_filter& is_chosen, std::function<void()> done);
   /// To be called after records have changed.
   void apply_placement();

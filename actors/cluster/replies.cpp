@@ -50,15 +50,17 @@ error error_in(const wire::Reply& reply) {
 }
 
 error lost_link(const std::string& name) {
-  return caused_by(failure_cause::link,
-                   {errc::unavailable, concat({"the link to ", name,
-                                               " was lost, and the request may have been executed"})});
+  return caused_by(
+      failure_cause::link,
+      {errc::unavailable,
+       concat({"the link to ", name, " was lost, and the request may have been executed"})});
 }
 
 bool waits_for_receiver(const error& problem) {
   return !problem.may_have_run &&
          (problem.code == errc::overloaded || is_caused_by(failure_cause::limit, problem) ||
-          is_caused_by(failure_cause::breaker, problem));
+          is_caused_by(failure_cause::breaker, problem) ||
+          is_caused_by(failure_cause::store, problem));
 }
 
 void set_origin(wire::Call& call, const detail::call_origin& origin) {

@@ -34,7 +34,7 @@ using reply_callback = std::function<void(wire::Reply&&)>;
          evidence_in(problem) == call_outcome::failed;
 }
 [[nodiscard]] error lost_link(const std::string& name);
-/// Whether a send has found its receiver full, or its breaker open. Nobody but its node would repeat it.
+/// Whether a send has found its receiver full, its breaker open or its store away. Nobody but its node would repeat it.
 [[nodiscard]] bool waits_for_receiver(const error& problem);
 /// Whether a send that has got this reply will be tried again.
 [[nodiscard]] inline bool comes_again(const wire::Reply& reply) {

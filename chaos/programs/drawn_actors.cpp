@@ -201,7 +201,6 @@ std::shared_ptr<detail::service_client> drawn_actors::add_actors(group& node,
   const service_kind kind = plan_.service.kind;
   all_options all = options_of(plan_.service);
   all.keys.service = all.service;
-  all.keys.max_outbox = 0;
   const auto unsaved = [this, start_name](const std::string& key) {
     return actor(*this, start_name, key);
   };

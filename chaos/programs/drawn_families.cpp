@@ -181,7 +181,6 @@ template <class Member>
 void drawn_families::add_members(group& node, node_start& start) {
   all_options all = options_of(plan_.service);
   all.keys.service = all.service;
-  all.keys.max_outbox = 0;
   const keyed_service<Member> members = node.add_spawned<Member>("family", all.keys);
   start.spawn = [this, members, at = &start](const call_context* parent, std::size_t id) {
     return actor_ref<member>(

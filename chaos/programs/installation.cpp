@@ -61,11 +61,6 @@ struct node_installation {
     const service_plan& plan = played.services[index];
     all_options all =
         options_of(handlers.lacks(release_change::options, index) ? service_plan{plan.kind} : plan);
-    const std::set<route> routes =
-        handlers.lacks(release_change::background, index) ? std::set<route>() : routes_from(index);
-    const bool sends = routes.contains(route::send) || routes.contains(route::publish);
-    if (!sends || plan.kind != service_kind::stored) all.keys.max_outbox = 0;
-    if (!routes.contains(route::timer)) all.keys.max_timers = 0;
     if (is_target(trouble_kind::invalid, index)) all.service.interceptors = {validator()};
     all.keys.service = all.service;
     return all;

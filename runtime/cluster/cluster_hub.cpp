@@ -115,6 +115,11 @@ void cluster_hub::change_desired(const std::function<void(desired_state&)>& chan
 
 void cluster_hub::offer(local_service service) {
   service.offer.set_streams(service.offer.kind() == wire::Offer::STATELESS);
+  service.messages_of_members = messages_of_members;
+  // A spawned actor never reaches another member, so its messages must not wait for one.
+  if (const auto names = service.codecs.request.message_names;
+      names != nullptr && service.offer.kind() != wire::Offer::SPAWNED)
+    service.offer.mutable_messages()->Assign(names().begin(), names().end());
   const auto added = std::make_shared<const local_service>(std::move(service));
   change_desired([&](desired_state& next) { next.services[added->offer.service()] = added; });
 }

@@ -2,6 +2,7 @@
 
 #include <troupe/support/text.hpp>
 
+#include "messages/idempotency_scope.hpp"
 #include "runtime/http/tokens.hpp"
 
 namespace troupe::http {
@@ -29,13 +30,14 @@ void add_idempotency_key(const http_request& request, call_attributes& attribute
   if (!header) return;
   std::string& key = attributes.idempotency_key = unquoted_header_value(trimmed(*header));
   if (key.empty()) return;
-  const bool is_scoped = (request.user.empty() || request.user == attributes.caller) &&
-                         detail::or_defaults(of_handle).caller.empty();
+  const bool names_user = request.user == attributes.caller && !has_shared_scope(attributes.caller);
+  const bool is_scoped =
+      (request.user.empty() || names_user) && detail::or_defaults(of_handle).caller.empty();
   // A client must not be able to name the hash of another one.
   if (is_scoped && key.size() <= max_idempotency_key_bytes && !key.starts_with(hashed_key_prefix))
     return;
-  key = concat(
-      {hashed_key_prefix, sha256_hex(concat({request.user, "\n", attributes.caller, "\n", key}))});
+  const std::string_view scope = idempotency_scope(attributes.caller);
+  key = concat({hashed_key_prefix, sha256_hex(concat({request.user, "\n", scope, "\n", key}))});
 }
 
 }  // namespace troupe::http

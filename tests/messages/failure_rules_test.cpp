@@ -77,8 +77,8 @@ TEST(the_failure_table, shows_a_breaker_only_what_counts_against_the_service) {
 }
 
 TEST(the_failure_table, takes_a_cause_of_a_later_release_for_unknown) {
-  EXPECT_EQ(cause_of_number(14), failure_cause::ended_actor);
-  EXPECT_EQ(cause_of_number(15), failure_cause::unknown);
+  EXPECT_EQ(cause_of_number(15), failure_cause::reused_key);
+  EXPECT_EQ(cause_of_number(16), failure_cause::unknown);
   EXPECT_EQ(cause_of_number(257), failure_cause::unknown);
 }
 

@@ -320,6 +320,7 @@ void deliveries::begin_send(const lane_id& id, const key_ptr& key) {
     begin_waiting();
   };
   if (prepared.problem) return done(rejected(prepared.problem));
+  prepared.call.mutable_identity()->set_outbox_given_up(key->claim->requests.given_up());
   review(*key);
   set_origin(prepared.call, {.source = detail::call_origin::kind::outbox,
                              .is_repeated = id.history != record::untried});
@@ -379,6 +380,10 @@ void deliveries::end_send(const open_send& sent, std::size_t index, const wire::
   } else if (is_refusal || (is_jammed && failures > quiet_failures) ||
              gives_up(failures, context.now - sent_time, keys_.limits().give_up_after)) {
     warn("outbox_request_refused");
+    if (!is_refusal) {
+      key.claim->requests.note_given_up(target->first().position());
+      outbox.keep_identity_of_first(*target);
+    }
     outbox.give_up_first(sent.target, reason_to_keep(problem), context.wall_clock_ms());
   } else {
     target->is_open = false;

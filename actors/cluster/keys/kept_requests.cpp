@@ -8,9 +8,12 @@
 
 #include <algorithm>
 #include <cctype>
+#include <utility>
 
 #include "actors/cluster/keys/key_rows.hpp"
+#include "actors/cluster/keys/send_history.hpp"
 #include "actors/cluster/service_directory.hpp"
+#include "messages/idempotency_scope.hpp"
 
 namespace troupe::cluster {
 
@@ -19,7 +22,6 @@ namespace {
 using kept_request = wire::KeptRequests::Request;
 using kept_sender = wire::KeptRequests::Sender;
 
-constexpr std::uint32_t kept_requests_version = 1;
 constexpr std::size_t max_recent_positions = 16;
 constexpr std::string_view page_row_prefix = "requests/";
 constexpr std::string_view large_row_prefix = "responses/";
@@ -68,10 +70,36 @@ std::uint64_t hash_of_message(std::string_view bytes, int depth) {
   return mix(ordered, unordered);
 }
 
-result<wire::KeptRequests> parse_kept_requests(const std::string& row) {
-  wire::KeptRequests parsed;
-  if (parsed.ParseFromString(row) && parsed.version() <= kept_requests_version) return parsed;
-  return error{errc::bad_config, "the kept requests of the key are damaged, or of a newer release"};
+request_identity::mark hash_of_key(std::string_view scope, std::string_view key) {
+  const std::string scoped = concat({std::to_string(scope.size()), ":", scope, key});
+  const XXH128_hash_t hash = XXH3_128bits(scoped.data(), scoped.size());
+  return {hash.high64, hash.low64 | 1U};
+}
+
+bool has_key(const request_identity& identity) { return identity.key.second != 0; }
+
+void name_request(const request_identity& identity, kept_request& kept) {
+  const bool is_shared = identity.key_of_address.second != 0;
+  const auto [high, low] = is_shared ? identity.key_of_address : identity.key;
+  kept.set_id(low);
+  kept.set_id_high(high);
+  kept.set_request_hash(identity.request_hash);
+  if (!is_shared) return;
+  kept.set_shared_id(identity.key.second);
+  kept.set_shared_id_high(identity.key.first);
+}
+
+bool is_same_key(const request_identity& identity, const kept_request& kept) {
+  const request_identity::mark id(kept.id_high(), kept.id());
+  return id == identity.key || id == identity.key_of_address ||
+         request_identity::mark(kept.shared_id_high(), kept.shared_id()) == identity.key;
+}
+
+// As it is in a page, or an empty text for 0.
+std::string bytes_of_id(std::uint64_t id) {
+  kept_request wanted;
+  wanted.set_id(id);
+  return wanted.SerializeAsString().erase(0, 1);
 }
 
 kept_request outcome_to_keep(const wire::Reply& reply) {
@@ -108,10 +136,18 @@ wire::Reply first_reply_to(const kept_request& kept) {
   return reply;
 }
 
-void erase_kept_response(kept_request& kept) {
-  if (kept.outcome() == kept_request::RESPONSE && !kept.response().empty())
-    kept.set_outcome(kept_request::ERASED);
-  kept.set_response(kept.outcome() == kept_request::REFUSAL ? "the request was refused" : "");
+wire::Reply repeated_reply_to(const request_identity& identity, const kept_request& kept) {
+  if (kept.request_hash() == identity.request_hash || identity.sent.accepts_changed_request())
+    return first_reply_to(kept);
+  return rejected(caused_by(
+      failure_cause::reused_key,
+      {errc::bad_input, "this idempotency key was used for another request; use a new one"}));
+}
+
+void erase_responses_in(std::string& requests) {
+  wire::KeptRequests parsed = *parse_kept_requests(requests);
+  std::ranges::for_each(*parsed.mutable_requests(), erase_kept_response);
+  requests = parsed.SerializeAsString();
 }
 
 void raise_watermark(kept_sender& sender, std::uint64_t sequence) {
@@ -129,18 +165,15 @@ void forget_responses_of(kept_sender& sender) {
 
 request_identity::request_identity(const wire::Call& call) : sent(call.identity()) {
   if (sent.idempotency_key().empty()) return;
-  const std::string scoped =
-      concat({std::to_string(call.caller().size()), ":", call.caller(), sent.idempotency_key()});
-  const XXH128_hash_t hash = XXH3_128bits(scoped.data(), scoped.size());
-  key_low = hash.low64 | 1U;
-  key_high = hash.high64;
+  const std::string_view scope = idempotency_scope(call.caller());
+  key = hash_of_key(scope, sent.idempotency_key());
+  if (scope != call.caller()) key_of_address = hash_of_key(call.caller(), sent.idempotency_key());
   constexpr int max_depth = 101;  // Protobuf reads no deeper.
   request_hash = hash_of_message(call.payload(), max_depth);
 }
 
 std::array<request_identity::mark, 3> request_identity::marks() const {
-  return {sent.sequence() == 0 ? mark() : mark(sent.sender(), sent.sequence()),
-          mark(key_high, key_low),
+  return {sent.sequence() == 0 ? mark() : mark(sent.sender(), sent.sequence()), key,
           sent.outbox().empty() ? mark() : mark(stable_hash(sent.outbox()), 0)};
 }
 
@@ -168,6 +201,7 @@ result<kept_requests> kept_requests::read(const key_rows& rows) {
     if (name == senders_row) {
       kept.senders_ = *std::move(parsed);
       kept.senders_.clear_index_tag();
+      kept.archive_ = request_archive(kept.senders_);
       continue;
     }
     wire::KeptRequests body;
@@ -194,7 +228,7 @@ std::optional<wire::Reply> kept_requests::find_send(const wire::Identity& identi
   const std::pair arrived(has_epochs ? identity.outbox_epoch() : last->epoch(),
                           identity.outbox_position());
   const std::pair known(last->epoch(), last->watermark());
-  if (arrived > known) return std::nullopt;
+  if (arrived > known && !has_run_before_replay(*last, identity)) return std::nullopt;
   return arrived == known && last->refused() ? failure({errc::bad_input, "the request was refused"})
                                              : wire::Reply();
 }
@@ -205,11 +239,59 @@ bool kept_requests::is_surely_new_send(const wire::Identity& identity) const {
   return row != recent_positions_.end() && !find_send(identity, row->second);
 }
 
-void kept_requests::mark_as_vacant(key_rows& rows, std::int64_t now_ms) const {
-  std::int64_t expiry_ms = now_ms + vacant_key_retention.count();
-  for (const page& kept : pages_)
-    expiry_ms = std::max(expiry_ms, kept.written_ms + retention.count());
-  rows.at(senders_row).insert(0, index_tag(tag_kind::vacancy, {}, expiry_ms));
+std::string kept_requests::recent_outbox_row(const wire::Identity& identity) const {
+  const auto row = recent_positions_.find(outbox_row(identity));
+  return row == recent_positions_.end() ? std::string() : row->second;
+}
+
+// The head of a page has only numbers, and precedes its requests.
+std::optional<std::int64_t> kept_requests::expiry_of_page(std::string_view start) {
+  google::protobuf::io::CodedInputStream input(as_bytes(start).data(),
+                                               static_cast<int>(start.size()));
+  std::size_t size = 0;
+  for (std::uint32_t tag = input.ReadTag();
+       wire_format::GetTagWireType(tag) == wire_format::WIRETYPE_VARINT &&
+       wire_format::SkipField(&input, tag);
+       tag = input.ReadTag())
+    size = static_cast<std::size_t>(input.CurrentPosition());
+  const auto head = parse_kept_requests(std::string(start.substr(0, size)));
+  if (!head || (head->version() == 0 && !start.empty())) return std::nullopt;
+  return start.empty() ? INT64_MIN : head->written_ms() + request_retention.count();
+}
+
+std::optional<std::string> kept_requests::without_old_responses(const std::string& row,
+                                                                std::int64_t now_ms) {
+  result<wire::KeptRequests> parsed = parse_kept_requests(row);
+  if (!parsed) return std::nullopt;
+  const auto is_old = [now_ms](const kept_request& kept) {
+    return !kept.response().empty() &&
+           std::cmp_less(kept.id() / 1000, now_ms - request_retention.count());
+  };
+  bool is_changed = false;
+  for (kept_sender& sender : *parsed->mutable_senders()) {
+    if (std::ranges::none_of(sender.requests(), is_old)) continue;
+    forget_responses_of(sender);
+    is_changed = true;
+  }
+  parsed->clear_index_tag();
+  return is_changed ? std::optional(parsed->SerializeAsString()) : std::nullopt;
+}
+
+std::int64_t kept_requests::next_sweep_ms(std::int64_t now_ms) {
+  return (now_ms / page_time.count() + 1) * page_time.count();
+}
+
+// Release 0.7.0 sweeps only vacant keys, and all their rows at once. So they keep that tag unless something is due much earlier.
+std::string kept_requests::tag(std::int64_t now_ms, bool is_vacant) const {
+  std::int64_t first_ms = archive_.empty() ? INT64_MAX : next_sweep_ms(now_ms);
+  if (!pages_.empty()) first_ms = std::min(first_ms, pages_.front().expiry_ms() + 1);
+  if (is_vacant) {
+    std::int64_t last_ms = now_ms + vacant_key_retention.count();
+    for (const page& kept : pages_) last_ms = std::max(last_ms, kept.expiry_ms() + 1);
+    if (first_ms >= last_ms - page_time.count() && archive_.empty())
+      return index_tag(tag_kind::vacancy, {}, last_ms);
+  }
+  return first_ms == INT64_MAX ? std::string() : index_tag(tag_kind::kept_requests, {}, first_ms);
 }
 
 void kept_requests::allow_for_expiry(std::int64_t now_ms) {
@@ -224,28 +306,65 @@ std::uint64_t kept_requests::own_epoch(std::int64_t now_ms) {
   return senders_.epoch();
 }
 
+void kept_requests::note_given_up(std::uint64_t position) {
+  senders_.set_given_up(std::max(senders_.given_up(), position));
+}
+
 std::string kept_requests::outbox_row(const wire::Identity& identity) {
   return concat({outbox_prefix, identity.outbox()});
 }
 
 std::optional<wire::Reply> kept_requests::find_in_pages(const std::vector<page>& pages,
                                                         const request_identity& identity) {
-  if (identity.key_low == 0 || pages.empty()) return std::nullopt;
-  kept_request wanted;
-  wanted.set_id(identity.key_low);
-  const std::string bytes = wanted.SerializeAsString().substr(1);
+  if (!has_key(identity) || pages.empty()) return std::nullopt;
+  const std::string id = bytes_of_id(identity.key.second);
+  const std::string id_of_address = bytes_of_id(identity.key_of_address.second);
   for (const page& searched : pages) {
-    if (searched.requests.find(bytes) == std::string::npos) continue;
+    if (!searched.requests.contains(id) &&
+        (id_of_address.empty() || !searched.requests.contains(id_of_address)))
+      continue;
     const wire::KeptRequests parsed = *parse_kept_requests(searched.requests);
     for (const kept_request& kept : parsed.requests()) {
-      if (kept.id() != identity.key_low || kept.id_high() != identity.key_high) continue;
-      if (kept.request_hash() == identity.request_hash || identity.sent.accepts_changed_request())
-        return first_reply_to(kept);
-      return rejected(
-          {errc::bad_input, "this idempotency key was used for another request; use a new one"});
+      if (is_same_key(identity, kept)) return repeated_reply_to(identity, kept);
     }
   }
   return std::nullopt;
+}
+
+bool kept_requests::needs_lookup(const request_identity& identity) const {
+  if (!has_key(identity) || archive_.empty()) return false;
+  return view_.found.empty() || !view_.keys.contains(identity.key) ||
+         (identity.key_of_address.second != 0 && !view_.keys.contains(identity.key_of_address));
+}
+
+std::vector<std::string> kept_requests::begin_lookup(
+    std::span<const request_identity* const> identities) {
+  view_.pages.erase(view_.pages.begin(),
+                    view_.pages.begin() + static_cast<std::ptrdiff_t>(view_.confirmed));
+  view_.saved -= std::exchange(view_.confirmed, 0);
+  view_.found.clear();
+  view_.keys.clear();
+  for (const request_identity* identity : identities)
+    view_.keys.insert({identity->key, identity->key_of_address});
+  view_.keys.erase(request_identity::mark());
+  return archive_.rows_to_read(view_.keys);
+}
+
+error kept_requests::end_lookup(const key_rows& rows, std::int64_t now_ms) {
+  const result<wire::KeptRequests> found = archive_.requests_in(rows, now_ms);
+  if (!found) return found.error();
+  view_.found = {{.requests = found->SerializeAsString()}};
+  return {};
+}
+
+error kept_requests::check_room(const request_identity& identity, std::uint64_t max_bytes,
+                                std::int64_t now_ms) const {
+  if (!has_key(identity) || archive_.bytes(now_ms) < max_bytes) return {};
+  return caused_by(failure_cause::limit,
+                   {errc::overloaded,
+                    "the key has no room to remember another idempotency key until older ones "
+                    "expire; raise max_remembered_bytes",
+                    std::chrono::minutes(1)});
 }
 
 void kept_requests::add_large(const request_identity& identity, const wire::Reply& reply,
@@ -254,9 +373,7 @@ void kept_requests::add_large(const request_identity& identity, const wire::Repl
     return;
   wire::KeptRequests body;
   kept_request& kept = *body.add_requests();
-  kept.set_id(identity.key_low);
-  kept.set_id_high(identity.key_high);
-  kept.set_request_hash(identity.request_hash);
+  name_request(identity, kept);
   kept.set_response(reply.payload());
   large_pages_.push_back({.number = large_pages_.empty() ? 0 : large_pages_.back().number + 1,
                           .written_ms = now_ms,
@@ -280,8 +397,9 @@ void kept_requests::trim_large(std::int64_t min_written_ms, key_rows& rows) {
 }
 
 std::optional<wire::Reply> kept_requests::find(const request_identity& identity) const {
-  if (auto reply = find_in_pages(large_pages_, identity)) return reply;
-  if (auto reply = find_in_pages(pages_, identity)) return reply;
+  for (const std::vector<page>* pages : {&large_pages_, &pages_, &view_.pages, &view_.found}) {
+    if (auto reply = find_in_pages(*pages, identity)) return reply;
+  }
   const std::uint64_t sequence = identity.sent.sequence();
   if (sequence == 0) return std::nullopt;
   std::uint64_t watermark = senders_.watermark();
@@ -332,40 +450,62 @@ void kept_requests::trim_senders(std::uint64_t sequence) {
   }
 }
 
-void kept_requests::add_to_page(const request_identity& identity, kept_request kept,
-                                std::int64_t now_ms) {
-  if (pages_.empty() || pages_.back().count >= page_requests ||
-      pages_.back().requests.size() >= page_bytes) {
-    if (!pages_.empty()) pages_.back().requests.shrink_to_fit();
-    pages_.push_back({.number = pages_.empty() ? 0 : pages_.back().number + 1});
+// The new page takes the row of the oldest. No page is earlier than the one before it.
+void kept_requests::open_page(key_rows& rows) {
+  if (pages_.empty()) return void(pages_.emplace_back());
+  pages_.back().requests.shrink_to_fit();
+  pages_.push_back({.number = pages_.back().number + 1, .written_ms = pages_.back().written_ms});
+  while (pages_.front().number + full_pages < pages_.back().number) {
+    archive_.add(*parse_kept_requests(pages_.front().row()), rows);
+    view_.pages.push_back(std::move(pages_.front()));
+    pages_.erase(pages_.begin());
   }
-  if (pages_.size() > full_pages + 1) pages_.erase(pages_.begin());
-  kept.set_id(identity.key_low);
-  kept.set_id_high(identity.key_high);
-  kept.set_request_hash(identity.request_hash);
+}
+
+void kept_requests::add_to_page(const request_identity& identity, kept_request kept,
+                                std::int64_t now_ms, key_rows& rows) {
+  if (pages_.empty() || pages_.back().count >= page_requests ||
+      pages_.back().requests.size() >= page_bytes ||
+      now_ms >= next_sweep_ms(pages_.back().written_ms))
+    open_page(rows);
+  name_request(identity, kept);
   wire::KeptRequests added;
   *added.add_requests() = std::move(kept);
   page& last = pages_.back();
   added.AppendToString(&last.requests);
-  last.written_ms = std::max(last.written_ms, now_ms);
+  last.written_ms = std::max({last.written_ms, now_ms, archive_.erased_ms() + 1});
   ++last.count;
+  rows[last.row_name()] = last.row();
 }
 
-void kept_requests::erase_responses() {
+void kept_requests::add_send(const request_identity& identity, bool is_refused, key_rows& rows) {
+  const result<wire::KeptRequests> last = parse_kept_requests(identity.outbox_row);
+  wire::KeptRequests next =
+      history_after(last ? *last : wire::KeptRequests(), identity.sent, is_refused);
+  next.set_version(kept_requests_version);
+  if (recent_positions_.size() >= max_recent_positions) recent_positions_.clear();
+  const std::string name = outbox_row(identity.sent);
+  rows[name] = recent_positions_[name] = next.SerializeAsString();
+}
+
+void kept_requests::erase_responses(std::int64_t now_ms, key_rows& rows) {
   std::ranges::for_each(*senders_.mutable_senders(), forget_responses_of);
-  for (page& erased : pages_) {
-    wire::KeptRequests parsed = *parse_kept_requests(erased.requests);
-    std::ranges::for_each(*parsed.mutable_requests(), erase_kept_response);
-    erased.requests = parsed.SerializeAsString();
+  for (std::vector<page>* pages : {&pages_, &view_.pages, &view_.found}) {
+    for (page& erased : *pages) erase_responses_in(erased.requests);
   }
+  for (const page& erased : pages_) rows[erased.row_name()] = erased.row();
+  archive_.erase_responses(pages_.empty() ? now_ms : pages_.back().written_ms);
+  view_.next_sweep_ms = 0;
 }
 
 void kept_requests::forget_old(std::int64_t now_ms, key_rows& rows) {
-  while (!pages_.empty() && pages_.front().written_ms < now_ms - retention.count()) {
+  while (!pages_.empty() && pages_.front().expiry_ms() < now_ms) {
     rows[pages_.front().row_name()] = "";
     pages_.erase(pages_.begin());
   }
-  trim_large(now_ms - retention.count(), rows);
+  trim_large(now_ms - request_retention.count(), rows);
+  archive_.forget_old(now_ms);
+  if (archive_.empty()) view_ = {};
 }
 
 void kept_requests::record(const request_identity& identity, const wire::Reply& reply,
@@ -377,32 +517,30 @@ void kept_requests::record(const request_identity& identity, const wire::Reply& 
     add_to_sender(identity.sent, outcome_to_keep(reply));
     trim_senders(identity.sent.sequence());
   }
-  if (is_final && identity.key_low != 0) {
-    add_to_page(identity, outcome_to_keep(reply), now_ms);
-    rows[pages_.back().row_name()] = pages_.back().row();
+  if (is_final && has_key(identity)) {
+    add_to_page(identity, outcome_to_keep(reply), now_ms, rows);
     add_large(identity, reply, now_ms, rows);
   }
-  trim_large(erases ? INT64_MAX : now_ms - retention.count(), rows);
-  if (problem ? identity.is_refused_send(problem) : !identity.sent.outbox().empty()) {
-    wire::KeptRequests position;
-    position.set_version(kept_requests_version);
-    position.set_watermark(identity.sent.outbox_position());
-    position.set_epoch(identity.sent.outbox_epoch());
-    position.set_refused(static_cast<bool>(problem));
-    if (recent_positions_.size() >= max_recent_positions) recent_positions_.clear();
-    const std::string name = outbox_row(identity.sent);
-    rows[name] = recent_positions_[name] = position.SerializeAsString();
-  }
-  if (erases) {
-    erase_responses();
-    for (const page& erased : pages_) rows[erased.row_name()] = erased.row();
-  }
+  trim_large(erases ? INT64_MAX : now_ms - request_retention.count(), rows);
+  if (problem ? identity.is_refused_send(problem) : !identity.sent.outbox().empty())
+    add_send(identity, static_cast<bool>(problem), rows);
+  if (erases) erase_responses(now_ms, rows);
 }
 
-void kept_requests::save(std::int64_t now_ms, key_rows& rows) {
+void kept_requests::save(std::int64_t now_ms, bool is_vacant, key_rows& rows) {
   forget_old(now_ms, rows);
   senders_.set_version(kept_requests_version);
-  rows[senders_row] = senders_.SerializeAsString();
+  std::string& row = rows[senders_row] = tag(now_ms, is_vacant);
+  senders_.AppendToString(&row);
+  if (archive_.empty()) return;
+  row += archive_.fields();
+  view_.saved = view_.pages.size();
+  view_.needs_sweep = now_ms >= std::exchange(view_.next_sweep_ms, next_sweep_ms(now_ms));
+}
+
+bool kept_requests::confirm() {
+  view_.confirmed = view_.saved;
+  return std::exchange(view_.needs_sweep, false);
 }
 
 std::size_t kept_requests::bytes() const {
@@ -410,8 +548,9 @@ std::size_t kept_requests::bytes() const {
   std::size_t total = senders_.ByteSizeLong() + bytes_per_position * recent_positions_.size();
   for (const kept_sender& sender : senders_.senders())
     total += sizeof(kept_request) * (1 + static_cast<std::size_t>(sender.requests_size()));
-  for (const page& counted : pages_) total += sizeof(page) + counted.requests.capacity();
-  for (const page& counted : large_pages_) total += sizeof(page) + counted.requests.capacity();
+  for (const std::vector<page>* pages : {&pages_, &large_pages_, &view_.pages, &view_.found}) {
+    for (const page& counted : *pages) total += sizeof(page) + counted.requests.capacity();
+  }
   return total;
 }
 

@@ -81,9 +81,8 @@ store_request key_claim::take_write(const std::string& service, key_record recor
                       .rows = std::move(taken.rows),
                       .keeps_state = !taken.has_new_state,
                       .erases_letters = taken.erases_letters};
-  requests.save(context.wall_clock_ms(), write.rows);
   std::string row = outbox.save(service, inherited.to_wire(record.timers, context), write);
-  if (row.empty() && !has_state) requests.mark_as_vacant(write.rows, context.wall_clock_ms());
+  requests.save(context.wall_clock_ms(), row.empty() && !has_state, write.rows);
   if (std::exchange(has_work_row, !row.empty()) || !row.empty()) write.timers = std::move(row);
   leave_out_unchanged_rows(*this, write);
   return write;

@@ -308,6 +308,19 @@ void key_commits::check_fence(const key_ptr& key) {
       keys_.then_advance(key, std::move(receive)));
 }
 
+// What a failure leaves is swept the next time.
+void key_commits::sweep_archive(const std::string& name) {
+  const cluster_context& context = keys_.parts().context;
+  const auto swept = [this, &context, name](const result<store_response>& response) {
+    if (!response) return context.log.warn("key_sweep_failed", {{"reason", response.error().text}});
+    if (response->has_more) sweep_archive(name);
+  };
+  context.store.execute({.kind = store_request::action::sweep_keys,
+                         .lease = lease_of(keys_.service(), name),
+                         .time_ms = context.wall_clock_ms()},
+                        swept);
+}
+
 void key_commits::write(const key_ptr& key) {
   const cluster_context& context = keys_.parts().context;
   key_claim& claim = *key->claim;
@@ -335,6 +348,7 @@ void key_commits::write(const key_ptr& key) {
     if (start >= last_commit_) commit_time_.record((last_commit_ = context.now) - start);
     key->claim->committed_version = version;
     key->claim->outbox.confirm();
+    if (key->claim->requests.confirm()) sweep_archive(key->name);
     key->claim->trusted_until = start + claim_trust_time;
     keys_.work().review(*key);
     if (!keys_.limits().pipelined_commits) return answer_all(*key, *ended);

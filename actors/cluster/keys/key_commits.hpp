@@ -59,6 +59,7 @@ class key_commits {
   void read_rows(const key_ptr& key, stored_key::row_read wanted);
   [[nodiscard]] bool begin_refill(const key_ptr& key);
   void check_fence(const key_ptr& key);
+  void sweep_archive(const std::string& name);
   void write(const key_ptr& key);
   void fail(const key_ptr& key, key_commit& failed, const error& problem, const char* fence_text);
 

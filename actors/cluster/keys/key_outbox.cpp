@@ -21,7 +21,7 @@ key_outbox::address address_of_send(const key_outbox::send& request) {
 }  // namespace
 
 error missing_outbox() {
-  return {errc::bad_config, "a key that sends needs the options recovery = store and max_outbox"};
+  return {errc::bad_config, "a key that sends needs the option recovery = store"};
 }
 
 key_outbox::key_outbox(const wire::KeyTimers& stored, std::uint64_t fencing, std::int64_t now_ms,
@@ -120,6 +120,12 @@ void key_outbox::give_up_first(const address& target, const std::string& reason,
   add_dead_letter(encode_parked(failing.first()), now_ms);
   for (waiting_send& later : failing.window) later.commit = begun_commits_ + 1;
   remove_first(target);
+}
+
+void key_outbox::keep_identity_of_first(receiver& failing) {
+  used_.bytes -= failing.first().ByteSizeLong();
+  failing.window.front().request.add_former_positions(failing.first().position());
+  used_.bytes += failing.first().ByteSizeLong();
 }
 
 void key_outbox::set_reason(receiver& failing, const std::string& reason) {

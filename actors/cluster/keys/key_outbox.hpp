@@ -57,6 +57,8 @@ class key_outbox {
   void remove_first(const address& target);
   /// Makes a dead letter of it.
   void give_up_first(const address& target, const std::string& reason, std::int64_t now_ms);
+  /// Precedes that if the send may have arrived, so that its receiver recognizes a replay.
+  void keep_identity_of_first(receiver& failing);
   void set_reason(receiver& failing, const std::string& reason);
   void add_dead_letter(std::string parked, std::int64_t now_ms);
 
@@ -125,7 +127,7 @@ class key_outbox {
   bool has_changes_ = false;
 };
 
-/// The error of a handler that sends although its service has no outbox.
+/// The error of a handler that sends although its key is not stored.
 [[nodiscard]] error missing_outbox();
 
 }  // namespace troupe::cluster

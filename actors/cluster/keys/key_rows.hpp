@@ -15,7 +15,7 @@
 //   timers                  a KeyTimers: the timers, the next sends, and where the backlogs begin and end
 //   backlog/QUEUE/NUMBER    a ParkedWork: one further send
 //   dead-letter/TIME-ID     a ParkedWork
-//   requests...             see `kept_requests`
+//   requests..., responses...  see `kept_requests` and `request_archive`
 //
 // Numbers in names are decimal and of a fixed width, so that they have their order in each collation.
 
@@ -27,7 +27,8 @@ inline constexpr std::string_view dead_letter_prefix = "dead-letter/";
 /// How long the rows of a key stay after it has lost its state and finished its work.
 inline constexpr std::chrono::milliseconds vacant_key_retention = std::chrono::minutes(30);
 
-enum class tag_kind : char { sends, timers, vacancy };
+/// The last two are in the row `requests`, with the time at which the sweep must look at the key.
+enum class tag_kind : char { sends, timers, vacancy, kept_requests };
 
 /// The first bytes of a row, by which an index sorts it. They are a field that older releases skip, and rows
 /// of those sort before all tags.

@@ -43,7 +43,7 @@ result<provider> find_receiver_of(service_directory& directory, const wire::KeyT
   return *receiver;
 }
 
-// Any other receiver would get a whole batch again after a lost reply.
+// Any other receiver would get a whole batch again after a lost reply. A replay goes alone.
 std::size_t count_for_batch(const cluster_parts& parts, const wire::Offer& receiver,
                             std::span<const wire::KeyTimers::Send* const> sends) {
   if (receiver.kind() != wire::Offer::KEYED_IN_STORE) return 1;
@@ -53,7 +53,8 @@ std::size_t count_for_batch(const cluster_parts& parts, const wire::Offer& recei
   for (std::size_t bytes = 0; count < sends.size(); ++count) {
     const wire::KeyTimers::Send& send = *sends[count];
     bytes += send.request().size() + send.type().size() + bytes_of_send_ids;
-    if (bytes > max_bytes || (send.type() != sends[0]->type() && !takes_named_messages(receiver)))
+    if (bytes > max_bytes || !send.former_positions().empty() ||
+        (send.type() != sends[0]->type() && !takes_named_messages(receiver)))
       break;
   }
   return std::max<std::size_t>(count, 1);
@@ -106,8 +107,11 @@ outbox_call make_outbox_call(const cluster_parts& parts, const std::string& serv
   identity.set_outbox_depth(send.depth());
   if (stores_keys(*receiver)) {
     prepared.receiver = receiver_kind::stored_key;
+    *identity.mutable_outbox_former_positions() = send.former_positions();
   } else {
-    identity.set_idempotency_key(concat({identity.outbox(), "-", hex_number(send.position())}));
+    const std::uint64_t first_position =
+        send.former_positions().empty() ? send.position() : send.former_positions(0);
+    identity.set_idempotency_key(concat({identity.outbox(), "-", hex_number(first_position)}));
   }
   return prepared;
 }

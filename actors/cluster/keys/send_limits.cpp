@@ -40,8 +40,6 @@ error check_state_size(const key_state& state, std::size_t other_bytes,
 }
 
 error send_limits::check(const key_outbox& outbox, const key_state& state) const {
-  if (state.sends.empty()) return {};
-  if (limits.max_outbox == 0 && !is_accepted) return missing_outbox();
   const auto added = static_cast<std::uint64_t>(
       std::ranges::count(state.sends, false, &detail::key_send::is_cancellation));
   if (added == 0) return {};

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <list>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -71,7 +72,10 @@ struct stored_key {
   std::unique_ptr<key_claim> claim = {};    // from the store's response on
   std::unique_ptr<loaded_key> memory = {};  // likewise, until its last write has ended
 
-  std::list<request_ptr> arrivals = {};  // They wait for the claim.
+  std::list<request_ptr> arrivals = {};  // They wait for the claim, or for a lookup.
+  bool is_looking_up = false;            // see `look_up_arrivals`
+  std::map<std::uint64_t, std::uint64_t> last_sequences =
+      {};  // that have arrived, by their senders
   std::list<request_ptr> repetitions =
       {};                // They wait for an open request with one of their marks.
   std::size_t open = 0;  // requests that were admitted, until their reply or release

@@ -7,6 +7,7 @@
 
 #include "actors/cluster/keys/key_lease.hpp"
 #include "actors/cluster/keys/key_orders.hpp"
+#include "actors/cluster/keys/request_lookup.hpp"
 #include "actors/cluster/keys/timer_encoding.hpp"
 #include "actors/cluster/store_watch.hpp"
 
@@ -39,23 +40,27 @@ bool has_open_twin(const stored_key& key, const stored_request& request) {
                              [&](const auto& mark) { return key.open_marks.contains(mark); });
 }
 
+bool waits_for_lookup(const stored_key& key, const stored_request& request) {
+  return key.claim->requests.needs_lookup(request.identity) && !has_open_twin(key, request);
+}
+
 bool is_vacant(const stored_key& key) {
   return key.is_serving() && !key.is_busy() && !key.claim->has_state && key.claim->outbox.is_idle();
 }
 
-std::vector<pending_entry> work_in_memory_of(const std::string& service, const stored_key& key,
-                                             const cluster_context& context) {
-  std::vector<pending_entry> entries;
-  if (!key.is_serving()) return entries;
-  detail::key_timers timers;
-  std::ignore = key.memory->use([&](const key_record& record) { timers = record.timers; });
-  for (const auto& [name, timer] : timers)
-    entries.push_back(entry_of(service, key.name, timer_to_wire(name, timer, context)));
-  for (const auto& [address, target] : key.claim->outbox.receivers()) {
-    for (const auto& each : target.window)
-      entries.push_back(entry_of(service, key.name, each.request));
-  }
-  return entries;
+// The call before it has then failed with an earlier claim, or is with a former owner. Its sender repeats both in their order.
+bool would_pass_predecessor(const stored_key* key, const wire::Identity& identity) {
+  if (identity.predecessor() == 0) return false;
+  if (key == nullptr) return true;
+  const auto last = key->last_sequences.find(identity.sender());
+  return last == key->last_sequences.end() || last->second < identity.predecessor();
+}
+
+void note_sequence(stored_key& key, const wire::Identity& identity) {
+  if (identity.sequence() == 0) return;
+  if (key.last_sequences.size() > kept_requests::max_senders) key.last_sequences.clear();
+  std::uint64_t& last = key.last_sequences[identity.sender()];
+  last = std::max(last, identity.sequence());
 }
 
 }  // namespace
@@ -108,17 +113,6 @@ void stored_keys::apply_placement() {
 void stored_keys::forget_all() {
   drop_all();
   search_.hurry();
-}
-
-void stored_keys::forget_work(const work_filter& is_chosen) {
-  for (const key_ptr& key : std::vector(by_use_.begin(), by_use_.end())) {
-    bool has_chosen = false;
-    for (const pending_entry& entry : work_in_memory_of(service_, *key, parts_.context))
-      has_chosen |= is_chosen(entry, true);
-    if (!has_chosen) continue;
-    drop(key);
-    deliveries_.review_later(key->name);
-  }
 }
 
 void stored_keys::apply_clock() {
@@ -206,8 +200,18 @@ void stored_keys::submit(arriving_call&& arriving, reply_callback done) {
   const wire::Call& call = arriving.call;
   if (!call.handovers().empty())
     return adopt_all(std::move(arriving.call), arriving.deadline, std::move(done));
-  const key_ptr key = use(call.key());
-  if (key) return add_request(key, request_for(std::move(arriving), std::move(done)));
+  // No link has checked a call of this node.
+  if (call.payload().size() > parts_.context.settings.message_limit_bytes) {
+    limits_.count_rejection();
+    return done(
+        rejected({errc::too_large, "the message is larger than cluster.message_limit_bytes"}));
+  }
+  if (would_pass_predecessor(find(call.key()).get(), call.identity()))
+    return done(misrouted("an earlier call to the key is being repeated"));
+  if (const key_ptr key = use(call.key())) {
+    note_sequence(*key, call.identity());
+    return add_request(key, request_for(std::move(arriving), std::move(done)));
+  }
   limits_.count_rejection();
   done(rejected(
       over_limit(concat({"the service '", service_, "' has as many keys as max_keys allows"}))));
@@ -299,6 +303,8 @@ void stored_keys::admit_arrivals(const key_ptr& key) {
   while (!key->arrivals.empty() && (key->is_serving() || key->reached == stage::unclaimed)) {
     const error problem = check_owner(*key);
     if (!problem && !key->is_serving()) return claim(key);
+    if (!problem && waits_for_lookup(*key, *key->arrivals.front()))
+      return look_up_arrivals(*this, key);
     const request_ptr request = std::move(key->arrivals.front());
     key->arrivals.pop_front();
     problem ? request->done(misrouted(problem.text)) : admit(key, request);
@@ -354,8 +360,10 @@ error stored_keys::load(const key_ptr& key, store_response stored, time_point st
 }
 
 // The handler gets less time, so that its commit ends by the deadline.
-error stored_keys::check_time(stored_request& request) const {
-  if (request.kind != turn_kind::call) return {};
+error stored_keys::check_limits(const stored_key& key, stored_request& request) const {
+  if (error problem = key.claim->requests.check_room(request.identity, limits_.max_remembered_bytes,
+                                                     parts_.context.wall_clock_ms()))
+    return problem;
   const duration commit_time = commits_.usual_time();
   const duration remaining = request.arrived.deadline - parts_.context.now;
   if (remaining <= duration{0}) {
@@ -382,7 +390,7 @@ void stored_keys::admit(const key_ptr& key, const request_ptr& request) {
   }
   if (request->kind != turn_kind::call) return run_own(key, request);
   if (answers_without_handler(key, request)) return;
-  if (const error problem = check_time(*request)) {
+  if (const error problem = check_limits(*key, *request)) {
     return reject(
         *key,
         {.done = std::bind_front(answer, std::ref(*key), request), .identity = request->identity},
@@ -393,8 +401,10 @@ void stored_keys::admit(const key_ptr& key, const request_ptr& request) {
     return hold(key, request, [this, key, request] { execute_order(*this, key, request); });
   }
   const wire::Identity& sent = request->identity.sent;
-  const bool is_new = sent.outbox().empty() || request->arrived.follows_accepted ||
-                      key->claim->requests.is_surely_new_send(sent);
+  if (sent.outbox().empty()) return run(key, request);
+  const kept_requests& kept = key->claim->requests;
+  request->identity.outbox_row = kept.recent_outbox_row(sent);
+  const bool is_new = request->arrived.follows_accepted || kept.is_surely_new_send(sent);
   is_new ? run(key, request) : run_unless_delivered(key, request);
 }
 
@@ -453,8 +463,9 @@ void stored_keys::run_unless_delivered(const key_ptr& key, const request_ptr& re
     if (!key->is_serving()) return answer(*key, request, misrouted(moving_key().text));
     if (!response) return answer(*key, request, rejected(as_error_of_store(response.error())));
     const key_rows& rows = response->rows;
-    auto reply =
-        kept_requests::find_send(request->identity.sent, rows.empty() ? "" : rows.begin()->second);
+    request_identity& identity = request->identity;
+    identity.outbox_row = rows.empty() ? "" : rows.begin()->second;
+    auto reply = kept_requests::find_send(identity.sent, identity.outbox_row);
     if (!reply) return run(key, request);
     if (key->claim->has_state) return answer(*key, request, *std::move(reply));
     // The retention of a vacant key begins again, because further attempts may be under way.

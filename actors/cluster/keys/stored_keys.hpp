@@ -14,7 +14,7 @@ namespace troupe::cluster {
 /// What a cluster adds to the keys of one service whose state is in the store: it claims a key, lets no request into its
 /// mailbox that has run before, and ends its claim (docs/decisions/0093-stored-keys-use-the-one-mailbox.md).
 ///
-///   submit -> claim -> admit -> mailbox -> handler -> key_commits -> answer
+///   submit -> claim -> lookup -> admit -> mailbox -> handler -> key_commits -> answer
 ///
 /// It lives as long as its node's cluster, because callbacks refer to it.
 class stored_keys {
@@ -31,8 +31,6 @@ class stored_keys {
   void drop_all();
   /// See `memory_keys::submit`.
   void submit(arriving_call&& arriving, reply_callback done);
-  /// For an erasure: a key with chosen work is read anew.
-  void forget_work(const work_filter& is_chosen);
   /// To be called after records have changed.
   void apply_placement();
   /// The store may lack what the keys in memory have, and have work that they have finished.
@@ -51,6 +49,8 @@ class stored_keys {
   [[nodiscard]] key_ptr use(const std::string& name, bool ignores_limit = false);
   [[nodiscard]] const stored_key& least_used() const { return *by_use_.front(); }
   void add_request(const key_ptr& key, request_ptr request);
+  /// For a request that was not admitted.
+  void reject(const stored_key& key, const stored_request& request, const error& reason);
   /// For a request that was admitted. `advance` must follow.
   static void answer(stored_key& key, const request_ptr& request, wire::Reply&& reply);
   /// The request no longer counts as open, which may precede its answer.
@@ -90,8 +90,7 @@ class stored_keys {
   void admit_arrivals(const key_ptr& key);
   void claim(const key_ptr& key);
   [[nodiscard]] error load(const key_ptr& key, store_response stored, time_point start);
-  void reject(const stored_key& key, const stored_request& request, const error& reason);
-  [[nodiscard]] error check_time(stored_request& request) const;
+  [[nodiscard]] error check_limits(const stored_key& key, stored_request& request) const;
   void admit(const key_ptr& key, const request_ptr& request);
   [[nodiscard]] bool answers_without_handler(const key_ptr& key, const request_ptr& request);
   void hold(const key_ptr& key, const request_ptr& request, std::function<void()> proceed);

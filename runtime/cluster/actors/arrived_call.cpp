@@ -25,8 +25,8 @@ class arrived_call final : public detail::remote_request,
   }
 
   void begin() {
-    detail::any_result content = decode(service_->codecs.request, call().payload());
-    if (!content) return finish(rejected(content.error()));
+    detail::any_result content = service_->decode_request(call().payload());
+    if (!content) return finish(reply_to_unreadable(content.error()));
     content_ = *std::move(content);
     attributes_ = attributes_of(call(), arrived_.cancel);
     detail::outgoing_request request{.content = {},

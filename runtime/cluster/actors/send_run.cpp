@@ -48,8 +48,8 @@ class send_run final : public std::enable_shared_from_this<send_run> {
     if (index == count_of(series_.sends->batch) || (succeeded_ > 0 && now > last_start_))
       return finish(std::nullopt);
     const batched_send send = send_at(series_.sends->batch, index);
-    detail::any_result content = decode(service_->codecs.request, payload_.assign(send.payload));
-    if (!content) return finish(rejected(content.error()));
+    detail::any_result content = service_->decode_request(payload_.assign(send.payload));
+    if (!content) return finish(reply_to_unreadable(content.error()));
     detail::outgoing_request request{.content = *std::move(content),
                                      .deadline = now + series_.time,
                                      .id = {send.request_id},

@@ -63,7 +63,7 @@ bool clustered_keys::is_own(std::string_view key) const {
 }
 
 detail::any_result clustered_keys::decode_timer(const std::string& bytes) const {
-  return decode(request_type_, bytes);
+  return decode_request_(bytes);
 }
 
 duration clustered_keys::time_of_timer(duration service_deadline) const {

@@ -11,10 +11,12 @@ namespace troupe::cluster {
 /// Thread-safe. It has a mutex because a turn cannot wait for a message. That is taken after the locks of keys.
 class clustered_keys final : public detail::key_cluster {
  public:
-  clustered_keys(cluster_section settings, const detail::codec& request_type,
+  using request_decoder = std::function<detail::any_result(const std::string&)>;
+
+  clustered_keys(cluster_section settings, request_decoder decode_request,
                  std::optional<duration> give_up_after)
       : settings_(std::move(settings)),
-        request_type_(request_type),
+        decode_request_(std::move(decode_request)),
         give_up_after_(give_up_after) {}
 
   [[nodiscard]] error check(const key_state& changed, bool is_stored) override;
@@ -44,7 +46,7 @@ class clustered_keys final : public detail::key_cluster {
   void wake();
 
   const cluster_section settings_;
-  const detail::codec request_type_;
+  const request_decoder decode_request_;
   const std::optional<duration> give_up_after_;
   mutable std::mutex lock_;
   key_admission admission_;

@@ -19,7 +19,7 @@ namespace {
 constexpr const char* work_in_memory_name = "pending work of keys in memory";
 
 // In the bytes of a message, a tag or a length may look like a letter of the name beside it. So each field is searched alone,
-// too. The raw bytes of an address count only as a whole field, since a match by chance would delete confirmed work.
+// too. The raw bytes of an address count only as a whole field, since a match by chance would delete a dead letter.
 void add_request_fields(const std::string& bytes, int depth, packed_record& record) {
   constexpr int max_depth = 16;
   const bool may_be_address = depth > 0 && (bytes.size() == 4 || bytes.size() == 16);
@@ -34,9 +34,7 @@ void add_request_fields(const std::string& bytes, int depth, packed_record& reco
 
 packed_record record_of_work(const pending_entry& entry) {
   packed_record record{
-      .key = {entry.service, entry.key, entry.id, entry.is_timer ? "timer" : "send",
-              entry.is_dead ? "dead" : "pending"},
-      .values = {}};
+      .key = {entry.service, entry.key, entry.id, entry.is_timer ? "timer" : "send"}, .values = {}};
   for (const std::string& key : {entry.key, entry.receiver_key}) {
     if (!key.empty() && key != stored_topic_key) record.values.push_back({data_form::text, key});
   }
@@ -46,26 +44,24 @@ packed_record record_of_work(const pending_entry& entry) {
   return record;
 }
 
-void read_stored_work(store::sql_connection& connection,
+void read_stored_work(decltype(&list_pending_work) list, store::sql_connection& connection,
                       const std::function<void(const packed_record&)>& visit) {
-  for (const auto list : {list_pending_work, list_dead_letters}) {
-    pending_page page;
-    do {
-      page = list(connection, {}, page.next);
-      for (const pending_entry& entry : page.entries) visit(record_of_work(entry));
-    } while (!page.next.empty());
-  }
+  pending_page page;
+  do {
+    page = list(connection, {}, page.next);
+    for (const pending_entry& entry : page.entries) visit(record_of_work(entry));
+  } while (!page.next.empty());
 }
 
-std::size_t remove_stored_work(store::sql_connection& connection,
-                               std::span<const std::vector<std::string>> keys) {
+std::size_t remove_dead_letters(store::sql_connection& connection,
+                                std::span<const std::vector<std::string>> keys) {
   std::size_t count = 0;
   for (const std::vector<std::string>& parts : keys) {
     const pending_entry entry{.service = parts.at(0),
                               .key = parts.at(1),
                               .id = parts.at(2),
                               .is_timer = parts.at(3) == "timer",
-                              .is_dead = parts.at(4) == "dead"};
+                              .is_dead = true};
     if (drop_without_owner(connection, entry)) ++count;
   }
   return count;
@@ -78,54 +74,52 @@ bool is_work_about(const pending_entry& entry, const data_subject& subject) {
   });
 }
 
-/// Deletes timers of keys in memory, and makes stored keys read their work again after the store has lost some of it.
+/// Exports the timers of keys in memory, and deletes those that are dead letters.
 class work_in_memory final : public personal_data_holder {
  public:
   explicit work_in_memory(std::shared_ptr<cluster_hub> hub) : hub_(std::move(hub)) {}
 
   [[nodiscard]] result<std::vector<personal_record>> export_data(
       const data_subject& subject) override {
-    const result<copies> found = find(subject);
+    const result<std::vector<pending_entry>> found = find(subject);
     if (!found) return found.error();
     std::vector<personal_record> records;
-    for (const auto& [entry, is_stored] : *found) {
-      if (!is_stored)
-        records.push_back({work_in_memory_name, concat({lease_of(entry.service, entry.key), " ",
-                                                        entry.id, " ", to_hex(entry.request)})});
+    for (const pending_entry& entry : *found) {
+      records.push_back({work_in_memory_name, concat({lease_of(entry.service, entry.key), " ",
+                                                      entry.id, " ", to_hex(entry.request)})});
     }
     return records;
   }
 
   [[nodiscard]] error erase_data(const data_subject& subject) override {
-    const result<copies> found = find(subject);
+    // A node that has missed an erasure must not lose the only copy of everybody's dead letters.
+    if (subject.is_everyone()) return {};
+    const result<std::vector<pending_entry>> found = find(subject);
     if (!found) return found.error();
     std::set<std::array<std::string, 3>> chosen;
-    for (const auto& [entry, is_stored] : *found) {
-      // A node that has missed an erasure must not lose the only copy of everybody's timers.
-      if (is_stored || !subject.is_everyone()) chosen.insert({entry.service, entry.key, entry.id});
+    for (const pending_entry& entry : *found) {
+      if (entry.is_dead) chosen.insert({entry.service, entry.key, entry.id});
     }
     if (chosen.empty()) return {};
-    return forget([chosen = std::move(chosen)](const pending_entry& entry, bool /*is_stored*/) {
-      return chosen.contains({entry.service, entry.key, entry.id});
+    return forget([chosen = std::move(chosen)](const pending_entry& entry) {
+      return entry.is_dead && chosen.contains({entry.service, entry.key, entry.id});
     });
   }
 
  private:
-  using copies = std::vector<std::pair<pending_entry, bool>>;  // with whether the key is stored
-
   // The search takes too long for the actor, which sends the heartbeats.
-  [[nodiscard]] result<copies> find(const data_subject& subject) const {
-    const auto all = std::make_shared<copies>();
-    const auto collect = [all](const pending_entry& entry, bool is_stored) {
-      all->emplace_back(entry, is_stored);
+  [[nodiscard]] result<std::vector<pending_entry>> find(const data_subject& subject) const {
+    const auto all = std::make_shared<std::vector<pending_entry>>();
+    const auto collect = [all](const pending_entry& entry) {
+      all->push_back(entry);
       return false;
     };
     if (error problem = forget(collect)) return problem;
-    std::erase_if(*all, [&](const auto& copy) { return !is_work_about(copy.first, subject); });
+    std::erase_if(*all, [&](const pending_entry& entry) { return !is_work_about(entry, subject); });
     return std::move(*all);
   }
 
-  [[nodiscard]] error forget(std::function<bool(const pending_entry&, bool)> is_chosen) const {
+  [[nodiscard]] error forget(work_filter is_chosen) const {
     const auto is_done = std::make_shared<awaited_value<bool>>();
     const cluster_task task{[is_done, is_chosen = std::move(is_chosen)](cluster_state& state) {
       state.incoming().forget_work(is_chosen, [is_done] { is_done->set(true); });
@@ -145,14 +139,20 @@ std::vector<data_declaration> pending_work_data(hub_finder hub_of) {
   const char* const kept = "until it has run, or an operator drops it";
   return {{.name = "pending work of keys",
            .medium = data_medium::packed,
-           .holds = "keys and requests of timers, sends, events and their dead letters",
+           .holds = "keys and requests of timers, sends and events",
            .kept = kept,
-           .key = {"service", "key", "id", "kind", "state"},
-           .read_packed = read_stored_work,
-           .remove_packed = remove_stored_work},
+           .key = {"service", "key", "id", "kind"},
+           .read_packed = std::bind_front(read_stored_work, list_pending_work)},
+          {.name = "dead letters of keys",
+           .medium = data_medium::packed,
+           .holds = "keys and requests of pending work that was refused or given up",
+           .kept = "until an operator replays or drops them",
+           .key = {"service", "key", "id", "kind"},
+           .read_packed = std::bind_front(read_stored_work, list_dead_letters),
+           .remove_packed = remove_dead_letters},
           {.name = work_in_memory_name,
            .medium = data_medium::memory,
-           .holds = "keys and requests of timers, and copies of stored work",
+           .holds = "keys and requests of timers",
            .kept = kept,
            .holder = [hub_of](const module_context& node) {
              return std::make_unique<work_in_memory>(hub_of(node));

@@ -4,7 +4,8 @@
 
 #include "runtime/cluster/cluster_hub.hpp"
 
-// Lets `troupe privacy` export and erase the timers, sends and dead letters of keys.
+// Lets `troupe privacy` export the timers, sends and dead letters of keys. It erases only the dead letters: the rest was
+// confirmed with a state, and may be one half of a payment.
 
 namespace troupe::cluster {
 

@@ -14,12 +14,10 @@
 #include <set>
 #include <stdexcept>
 
+#include "runtime/cluster/keys/saved_fields.hpp"
+
 namespace troupe::detail {
 namespace {
-
-using declared_field = google::protobuf::FieldDescriptor;
-using saved_field = google::protobuf::UnknownField;
-using saved_fields = google::protobuf::UnknownFieldSet;
 
 [[noreturn]] void reject_saved_field(int number, std::string_view message_name) {
   throw std::runtime_error(concat(
@@ -64,17 +62,6 @@ void check_described_fields(const google::protobuf::Descriptor& type, const save
   }
 }
 
-// A message writes the fields that it knows before all others. So it returns a field that follows one with a
-// reserved number unchanged only if it does not know it.
-bool knows_field(google::protobuf::MessageLite& message, const saved_field& field) {
-  saved_fields sample;
-  sample.AddVarint(declared_field::kFirstReservedNumber, 0);
-  sample.AddField(field);
-  std::string bytes;
-  return sample.SerializeToString(&bytes) &&
-         (!message.ParsePartialFromString(bytes) || message.SerializePartialAsString() != bytes);
-}
-
 // A type of the lite runtime has no descriptor, so only its outermost fields can be checked.
 void check_lite_fields(const google::protobuf::MessageLite& prototype, const saved_fields& fields) {
   const std::unique_ptr<google::protobuf::MessageLite> message(prototype.New());
@@ -95,13 +82,6 @@ void check_lite_fields(const google::protobuf::MessageLite& prototype, const sav
       reject_saved_field(saved.number(), prototype.GetTypeName());
   }
 }
-
-const google::protobuf::Descriptor* descriptor_of(const google::protobuf::MessageLite& prototype) {
-  const auto* const described = dynamic_cast<const google::protobuf::Message*>(&prototype);
-  return described == nullptr ? nullptr : described->GetDescriptor();
-}
-
-int max_depth() { return google::protobuf::io::CodedInputStream::GetDefaultRecursionLimit(); }
 
 // No serializer writes two members of a `oneof`, so all after the first were unknown to their last writer.
 // NOLINTNEXTLINE(misc-no-recursion): `depth_left` bounds it

@@ -3,9 +3,11 @@
 #include <troupe/personal_data.hpp>
 
 #include "actors/cluster/keys/key_rows.hpp"
+#include "runtime/cluster/keys/old_requests.hpp"
 #include "runtime/cluster/keys/pending_queries.hpp"
 #include "runtime/cluster/keys/vacant_keys.hpp"
 #include "runtime/cluster/member_marks.hpp"
+#include "runtime/cluster/split_row.hpp"
 #include "runtime/store/catalog.hpp"
 #include "runtime/store/key_indexes.hpp"
 #include "runtime/store/leases.hpp"
@@ -50,8 +52,7 @@ std::uint64_t latest_fencing(store::sql_connection& connection, const std::strin
 
 // A key may have millions of other rows.
 constexpr auto rows_of_claim = std::to_array<std::string_view>(
-    {"key IN ('state', 'timers', 'requests')", "key BETWEEN 'requests/0' AND 'requests/999'",
-     "key BETWEEN 'responses/0' AND 'responses/99999'"});
+    {"key IN ('state', 'timers', 'requests')", page_rows, large_page_rows});
 
 std::vector<store_response> claim_keys(store::sql_connection& connection,
                                        std::span<const store_request> claims,
@@ -126,10 +127,9 @@ result<store_response> execute_in(store::database& pool, const store_request& re
         response = find_due_keys(connection, request);
         connection.execute_script("COMMIT");
         break;
-      case action::sweep_keys: return sweep_vacant_keys(connection, request);
-      case action::build_indexes:
-        response.has_more = !store::build_key_indexes(connection);
-        break;
+      case action::sweep_keys: return sweep_keys(connection, request);
+      case action::decide_split: response.verdict = decide_split(connection, *request.split); break;
+      case action::build_indexes: response.has_more = !store::build_key_indexes(connection); break;
       case action::claim_key:
         response = std::move(claim_keys(connection, {&request, 1}, owner).front());
         break;

@@ -12,7 +12,10 @@ namespace troupe::cluster {
 /// - The key stays while a send to it may come again, so that it recognizes that.
 /// - Its receivers forget its positions before it goes, so that they take no later send for an old one.
 /// - Its next lease begins above all its fencing numbers, so that no former owner can write.
-[[nodiscard]] store_response sweep_vacant_keys(store::sql_connection& connection,
-                                               const store_request& sweep);
+///
+/// Any other key is tagged while it has `old_requests` to come, and that walk finds those that keep a response without a tag.
+/// A request with a lease sweeps only the archive of that key.
+[[nodiscard]] store_response sweep_keys(store::sql_connection& connection,
+                                        const store_request& sweep);
 
 }  // namespace troupe::cluster

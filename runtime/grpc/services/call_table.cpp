@@ -8,6 +8,8 @@
 #include <algorithm>
 #include <stdexcept>
 
+#include "messages/idempotency_scope.hpp"
+
 namespace troupe::grpc_services {
 
 call_table::call_table(detail::protobuf_service types, const grpc_stream_options& options,
@@ -53,8 +55,8 @@ void call_table::accept(const grpc_call_ptr& call) {
                                                        .attributes = attributes,
                                                        .cancel = request.stop}});
   if (const std::string key = request.idempotent_attributes().idempotency_key; !key.empty())
-    target->next.identity =
-        concat({std::to_string(key.size()), "/", key, "/", attributes->caller, "/"});
+    target->next.identity = concat(
+        {std::to_string(key.size()), "/", key, "/", idempotency_scope(attributes->caller), "/"});
   if (call->deadline() != time_point::max()) target->next.deadline = call->deadline();
   if (streams_requests_) return advance(target);
   hold.unlock();

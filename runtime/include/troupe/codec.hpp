@@ -5,6 +5,7 @@
 #include <concepts>
 #include <cstring>
 #include <optional>
+#include <span>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -40,8 +41,9 @@ concept has_cache_key = requires(const T& request) {
   { cache_key(request) } -> std::convertible_to<std::string>;
 };
 template <class T>
-concept cacheable = has_cache_key<T> || serializable<T> || std::same_as<T, std::string> ||
-    std::is_integral_v<T> || std::is_enum_v<T> || std::same_as<T, float> || std::same_as<T, double>;
+concept cacheable =
+    has_cache_key<T> || serializable<T> || std::same_as<T, std::string> || std::is_integral_v<T> ||
+    std::is_enum_v<T> || std::same_as<T, float> || std::same_as<T, double>;
 
 namespace detail {
 
@@ -96,7 +98,8 @@ struct codec {
   any_value (*decode)(const std::string&) = nullptr;     // returns null if the bytes are invalid
   std::string (*key_bytes)(const any_value&) = nullptr;  // null unless the type is `cacheable`
   bool is_copyable = true;
-  bool (*has_message)(const std::string& name) = nullptr;  // of a serializable `one_of`
+  bool (*has_message)(const std::string& name) = nullptr;     // of a serializable `one_of`
+  std::span<const std::string> (*message_names)() = nullptr;  // likewise
 };
 
 template <class T>
@@ -123,8 +126,10 @@ template <class T>
       }
     };
   }
-  if constexpr (serializable<T> && requires { T::is_troupe_one_of; })
+  if constexpr (serializable<T> && requires { T::is_troupe_one_of; }) {
     out.has_message = &T::has_message;
+    out.message_names = &T::names;
+  }
   if constexpr (cacheable<T>) {
     out.key_bytes = [](const any_value& value) {
       return key_bytes_of(*static_cast<const T*>(value.get()));

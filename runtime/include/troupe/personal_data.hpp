@@ -121,6 +121,7 @@ struct data_declaration {
 
   // For `packed`: the first visits each record. The second deletes those with these keys, which are sorted, within a
   // transaction, and returns how many it has found. A record that names the subject is deleted as a whole.
+  // Without the second, it is work that has yet to run: it stays, and the erasure is not finished while it does.
   std::function<void(store::sql_connection&, const std::function<void(const packed_record&)>&)>
       read_packed = {};
   std::function<std::size_t(store::sql_connection&, std::span<const std::vector<std::string>>)>

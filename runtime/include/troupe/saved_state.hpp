@@ -30,6 +30,15 @@ void check_wire_types_for(const google::protobuf::MessageLite& prototype, const 
 [[nodiscard]] bool keeps_fields_for(const google::protobuf::MessageLite& prototype,
                                     const std::string& stored, const std::string& saved);
 
+/// A *foreign* field is one of another release: its message neither knows nor reserves its number.
+[[nodiscard]] bool has_foreign_fields_for(const google::protobuf::MessageLite& prototype,
+                                          const std::string& bytes);
+
+/// Adds to `saved` the foreign fields of `stored` that it lacks. That includes those of each nested message that is in both:
+/// as a singular field, under the same key of a map, or unchanged in a list.
+void carry_foreign_fields_for(const google::protobuf::MessageLite& prototype,
+                              const std::string& stored, std::string& saved);
+
 template <class T>
 concept generated_message =
     requires(const T* message) { static_cast<const google::protobuf::MessageLite*>(message); };
@@ -63,6 +72,27 @@ template <serializable State>
     return without_replaced_members<decltype(std::declval<State>().to_proto())>(bytes);
   } else {
     return std::nullopt;
+  }
+}
+
+template <serializable State>
+[[nodiscard]] bool has_foreign_fields([[maybe_unused]] const std::string& bytes) {
+  if constexpr (generated_message<State>) {
+    return has_foreign_fields_for(State(), bytes);
+  } else if constexpr (!protobuf_message<State> && protobuf_convertible<State>) {
+    return has_foreign_fields<decltype(std::declval<State>().to_proto())>(bytes);
+  } else {
+    return false;
+  }
+}
+
+template <serializable State>
+void carry_foreign_fields([[maybe_unused]] const std::string& stored,
+                          [[maybe_unused]] std::string& saved) {
+  if constexpr (generated_message<State>) {
+    carry_foreign_fields_for(State(), stored, saved);
+  } else if constexpr (!protobuf_message<State> && protobuf_convertible<State>) {
+    carry_foreign_fields<decltype(std::declval<State>().to_proto())>(stored, saved);
   }
 }
 

@@ -10,7 +10,7 @@
 namespace troupe::kafka {
 namespace {
 
-// Half of the idempotency keys that a stored key remembers, so that it recognizes all of a replay.
+// A partition waits while its commits fail, so that no record comes again after its idempotency key has expired.
 constexpr std::size_t max_replayed_records = 2048;
 
 // The time and the content tell a record from that of an earlier topic with the same name.

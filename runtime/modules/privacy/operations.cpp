@@ -196,6 +196,20 @@ json remaining_rows(sql_connection& connection, const catalog& data, const subje
   return remaining;
 }
 
+// Such a record ends by itself, but may leave a trace that the next erasure has to remove.
+void add_unfinished_records(sql_connection& connection, const catalog& data,
+                            const subject_matcher& subject, json& report) {
+  for (const data_declaration* place : data.all()) {
+    const std::size_t count =
+        outlasts_erasure(*place) ? count_records_naming(connection, *place, subject) : 0;
+    if (count == 0) continue;
+    report["remaining"].push_back(
+        {{"table", place->name}, {"rows", count}, {"reason", concat({"kept ", place->kept})}});
+    add_once(report["problems"], concat({place->name, " still names the subject, and is kept ",
+                                         place->kept, "; erase again then"}));
+  }
+}
+
 void clear_own_caches(const catalog& data, json& report) {
   for (const data_declaration* cache : data.all()) {
     const result<bool> is_used = data.clear(*cache);
@@ -248,6 +262,7 @@ json erase_subject(const privacy_request& request) {
   begin_step(request, "Searching all tables for what is left");
   throw_if(patient.read([&](sql_connection& connection) {
     report["remaining"] = remaining_rows(connection, request.data, matcher, changed.held);
+    add_unfinished_records(connection, request.data, matcher, report);
   }));
   if (!changed.held.empty()) record_blocked(request, subject, number, report);
   if (const error problem = scrub_files(patient, *request.clock))

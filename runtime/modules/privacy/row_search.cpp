@@ -204,6 +204,15 @@ selection rows_naming(sql_connection& connection, const catalog& data,
   return found;
 }
 
+std::size_t count_records_naming(sql_connection& connection, const data_declaration& place,
+                                 const subject_matcher& subject) {
+  std::size_t count = 0;
+  place.read_packed(connection, [&](const packed_record& record) {
+    if (record_names(record, subject)) ++count;
+  });
+  return count;
+}
+
 selection expired_rows(sql_connection& connection, const catalog& data, duration delay) {
   selection found;
   for (const data_declaration* table : data.all()) {

@@ -18,6 +18,14 @@ store::sql_rows execute_on_row(sql_connection& connection, std::string statement
 
 [[nodiscard]] selection rows_naming(sql_connection& connection, const catalog& data,
                                     const std::vector<std::string>& subjects);
+/// See `data_declaration::remove_packed`.
+[[nodiscard]] inline bool outlasts_erasure(const data_declaration& place) {
+  return place.read_packed && !place.remove_packed;
+}
+/// For a packed place.
+[[nodiscard]] std::size_t count_records_naming(sql_connection& connection,
+                                               const data_declaration& place,
+                                               const subject_matcher& subject);
 /// The rows whose time was over `delay` ago.
 [[nodiscard]] selection expired_rows(sql_connection& connection, const catalog& data,
                                      duration delay = {});

@@ -295,31 +295,48 @@ TEST_F(operated_keys, the_end_of_a_subscription_drops_its_events) {
   EXPECT_EQ(entries().size(), 0);
 }
 
-TEST_F(operated_keys, an_erasure_deletes_the_work_that_names_its_subject_unless_that_is_held) {
+TEST_F(operated_keys, an_erasure_deletes_the_dead_letters_of_its_subject_unless_those_are_held) {
   failure_ = errc::bad_input;
-  send("ann", {"refused"});
-  failure_ = errc::unavailable;
   send("bob", {"for ann;", "for anna;", "for ann and eve;"});
-  ASSERT_EQ(ask("bells", "ann", "set"), "ok");
-  EXPECT_TRUE(
-      mentions(privacy("export", "ann").body, {"\"for ann;\"", "\"refused\"", "bells:ann"}));
   ASSERT_EQ(privacy("hold", "eve").status, 200);
   EXPECT_TRUE(mentions(order("drop", naming(letters().at(0))).body, {"legal hold"}));
   EXPECT_TRUE(mentions(privacy("erase", "ann").body, {"a legal hold covers rows"}));
   failure_ = errc::none;
-  wait(1min);
+  EXPECT_EQ(order("replay", {{"since", "1h"}}).status, 200);
+  wait(5s);
   EXPECT_EQ(ask("diaries", "d"), "for anna;for ann and eve;");
-  EXPECT_EQ(entries().size() + letters().size(), 0);
 }
 
-TEST_F(operated_keys, a_read_leaves_the_fields_of_another_release_in_the_state) {
+TEST_F(operated_keys, pending_work_is_exported_and_outlasts_an_erasure_which_says_so) {
+  failure_ = errc::bad_input;
+  send("ann", {"refused"});
+  failure_ = errc::unavailable;
+  send("ann", {"a payment;"});
+  send("bob", {"for ann;", "for anna;"});
+  ASSERT_EQ(ask("bells", "ann", "set"), "ok");
+  wait(5s);
+  EXPECT_TRUE(
+      mentions(privacy("export", "ann").body, {"\"for ann;\"", "\"refused\"", "bells:ann"}));
+  const nlohmann::json report = nlohmann::json::parse(privacy("erase", "ann").body);
+  EXPECT_EQ(report.at("remaining").back().at("table"), "pending work of keys");
+  EXPECT_EQ(report.at("remaining").back().at("rows"), 2);
+  EXPECT_EQ(report.at("problems").size(), 1U);
+  EXPECT_EQ(letters().size(), 0);
+  EXPECT_EQ(entries({{"service", "bells"}}).size(), 1);
+  failure_ = errc::none;
+  wait(1min);
+  EXPECT_TRUE(mentions(ask("diaries", "d"), {"a payment;", "for ann;", "for anna;"}));
+  EXPECT_TRUE(mentions(privacy("erase", "ann").body, {R"("problems":[])"}));
+}
+
+TEST_F(operated_keys, a_read_and_a_change_leave_the_fields_of_another_release_in_the_state) {
   const std::string bytes = "\n\1x\x10\7";
   save_diary(bytes);
   EXPECT_EQ(ask("diaries", "d"), "x");
   EXPECT_EQ(ask("diaries", "d"), "x");
   EXPECT_EQ(saved_diary(), bytes);
   EXPECT_EQ(ask("diaries", "d", "y"), "xy");
-  EXPECT_EQ(saved_diary(), "\n\2xy");
+  EXPECT_EQ(saved_diary(), "\n\2xy\x10\7");
 }
 
 TEST_F(operated_keys, a_new_key_that_is_read_is_stored_unless_its_state_is_empty) {

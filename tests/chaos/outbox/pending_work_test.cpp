@@ -128,8 +128,8 @@ TEST_F(pending_work_of_keys, a_chain_of_full_backlogs_waits_and_rejects_its_call
   EXPECT_EQ(confirmed_[""], 30);
 }
 
-TEST_F(pending_work_of_keys, of_an_older_release_drains_although_this_one_has_no_outbox) {
-  options_ = {.recovery = key_recovery::store};
+TEST_F(pending_work_of_keys, of_an_older_release_drains_although_this_one_has_a_smaller_outbox) {
+  options_.max_outbox = 1;
   start_keys(1, trade);
   for (const std::string key : {"a", "b"}) {
     cluster::wire::KeyTimers old;

@@ -1,5 +1,6 @@
 // What a stored key writes for a request that changes nothing, and what two releases make of each other's states.
 
+#include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/struct.pb.h>
 
 #include "chaos/kit/service_world.hpp"
@@ -106,6 +107,49 @@ TEST(the_fields_of_a_state, are_compared_within_messages_and_lists_but_not_withi
   EXPECT_TRUE(detail::keeps_fields<ListValue>(text, text + text));
   EXPECT_FALSE(detail::keeps_fields<ListValue>(text + text, text));
   EXPECT_FALSE(detail::keeps_fields<ListValue>("\n\6\x1a\2hi\x78\1", text));
+}
+
+template <class State>
+std::string carried(const std::string& stored, std::string saved) {
+  EXPECT_TRUE(detail::has_foreign_fields<State>(stored));
+  detail::carry_foreign_fields<State>(stored, saved);
+  return saved;
+}
+
+// "\x78\1" is the field 15, which these messages lack.
+TEST(a_foreign_field, is_carried_once_and_behind_the_known_ones_but_no_known_or_reserved_one_is) {
+  using google::protobuf::Value;
+  EXPECT_EQ(carried<Value>("\x20\1\x78\1\x78\2", ""), "\x78\1\x78\2");
+  EXPECT_EQ(carried<Value>("\x20\1\x78\1", "\x1a\1x\x78\1"), "\x1a\1x\x78\1");
+  EXPECT_EQ(carried<Value>("\x78\1", "\x1a\1x"), "\x1a\1x\x78\1");
+  EXPECT_EQ(carried<cluster::wire::Heartbeat>("\x10\1\x78\1", "\x20\1"), "\x20\1\x78\1");
+  EXPECT_FALSE(detail::has_foreign_fields<cluster::wire::Heartbeat>("\x10\1"));
+  using reserves_4 = google::protobuf::FieldOptions;
+  EXPECT_FALSE(detail::has_foreign_fields<reserves_4>("\x20\1"));
+  EXPECT_EQ(carried<reserves_4>("\x20\1\x48\1", ""), "\x48\1");
+}
+
+TEST(a_foreign_field, stays_in_a_nested_message_and_under_the_key_of_a_map_until_that_is_removed) {
+  using google::protobuf::Struct;
+  using google::protobuf::Value;
+  EXPECT_EQ(carried<Value>("\x2a\2\x78\1", "\x2a\5\n\3\n\1k"), "\x2a\7\n\3\n\1k\x78\1");
+  EXPECT_EQ(carried<Value>("\x2a\2\x78\1", "\x20\1"), "\x20\1");
+  const std::string stored = "\n\t\n\1k\x12\4\x20\1\x78\1";
+  const std::string other = "\n\7\n\1j\x12\2\x20\1";
+  EXPECT_EQ(carried<Struct>(stored, other + "\n\10\n\1k\x12\3\x1a\1x"),
+            other + "\n\n\n\1k\x12\5\x1a\1x\x78\1");
+  EXPECT_EQ(carried<Struct>(stored, other), other);
+}
+
+TEST(a_foreign_field, follows_an_unchanged_element_of_a_list_and_never_goes_to_another) {
+  using google::protobuf::ListValue;
+  const std::string plain = "\n\3\x1a\1x";
+  const std::string marked = "\n\5\x1a\1x\x78\1";
+  const std::string other = "\n\3\x1a\1y";
+  EXPECT_EQ(carried<ListValue>(other + marked, plain + other), marked + other);
+  EXPECT_EQ(carried<ListValue>(marked, other), other);
+  EXPECT_EQ(carried<ListValue>(plain + marked, plain + plain + other), plain + marked + other);
+  EXPECT_EQ(carried<ListValue>(marked + plain, plain), plain);
 }
 
 TEST(a_member_of_a_oneof, that_its_last_writer_did_not_know_does_not_undo_the_change) {

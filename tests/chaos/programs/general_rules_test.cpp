@@ -43,10 +43,7 @@ class a_ruled_simulation : public testing::Test {
                  const std::function<void(std::int64_t, const key_context&)>& script) {
     const cluster_simulation cluster(world, 1, [=, this](group& /*node*/, cluster_handle& members) {
       members.add_keyed<scripted_key>(
-          "keys",
-          {.recovery = recovery,
-           .max_timers = 1,
-           .max_outbox = recovery == key_recovery::store ? 10U : 0U},
+          "keys", {.recovery = recovery, .max_timers = 1},
           [script, this](const std::string& /*key*/) { return scripted_key{script, cost}; });
     });
     ASSERT_TRUE((

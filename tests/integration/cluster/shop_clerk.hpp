@@ -10,7 +10,7 @@
 namespace troupe {
 
 /// With PIPELINED_COMMITS in the environment it has that option.
-inline keyed_options stored_options(std::uint32_t max_timers = 0, std::uint32_t max_outbox = 0) {
+inline keyed_options stored_options(std::uint32_t max_timers = 1, std::uint32_t max_outbox = 100) {
   keyed_options options{
       .recovery = key_recovery::store, .max_timers = max_timers, .max_outbox = max_outbox};
   options.pipelined_commits = std::getenv("PIPELINED_COMMITS") != nullptr;

@@ -1,5 +1,6 @@
 #include "actors/cluster/keys/key_rows.hpp"
 
+#include "actors/cluster/keys/kept_requests.hpp"
 #include "actors/cluster/keys/key_outbox.hpp"
 #include "actors/cluster/keys/outbox_call.hpp"
 #include "runtime/cluster/keys/pending_queries.hpp"
@@ -69,6 +70,26 @@ class rows_of_keys : public store::any_store {
     request.rows["timers"] = outbox.save("a", {}, request);
     return request.rows;
   }
+  /// The rows of a key with a state after so many requests at the time 1, whose responses are full of "secret".
+  static key_rows with_requests(int count, std::size_t repeats = 1, bool erases = false) {
+    kept_requests kept;
+    key_rows rows{{"state", "s"}};
+    wire::Reply reply;
+    for (std::size_t index = 0; index < repeats; ++index) *reply.mutable_payload() += "secret";
+    for (int number = 1; number <= count; ++number) {
+      wire::Call call;
+      call.mutable_identity()->set_idempotency_key(std::to_string(number));
+      call.mutable_identity()->set_accepts_changed_request(true);
+      kept.record(request_identity(call), reply, 1, erases && number == count, rows);
+    }
+    kept.save(1, false, rows);
+    return rows;
+  }
+  std::ptrdiff_t rows_with_secrets() {
+    return std::ranges::count_if(*sql("SELECT value FROM troupe_values"),
+                                 [](const auto& row) { return row.at(0).contains("secret"); });
+  }
+  std::size_t all_rows() { return sql("SELECT 1 FROM troupe_values")->size(); }
   static key_rows with_timer(std::int64_t due_ms) {
     wire::KeyTimers work;
     work.add_timers()->set_due_ms(due_ms);
@@ -211,7 +232,7 @@ TEST_P(rows_of_keys,
        a_vacant_key_goes_when_nothing_can_come_again_and_returns_with_a_higher_number) {
   const std::string position = concat({"requests-from/", outbox_name_of("a:gone")});
   const std::uint64_t fencing = write("a:gone", {{"requests", ""}});
-  write("a:kept", {{"requests/0", "page"}});
+  write("a:kept", {{"requests/0", with_requests(1).at("requests/0")}});
   write("a:letter", with_sends(0, 1));
   write("a:receiver", {{"requests-from/sender", "1"}});
   write("a:sender", with_sends(1));
@@ -225,8 +246,60 @@ TEST_P(rows_of_keys,
       execute({.kind = action::read_rows, .lease = "a:used", .names = {position}}).rows.empty());
   write("a:sender", with_timer(1));
   EXPECT_EQ(sweep_at(23h), "a:kept a:letter a:sender a:used a:x");
-  EXPECT_EQ(sweep_at(24h), "a:letter a:sender a:used a:x");
+  EXPECT_EQ(sweep_at(24h), "a:kept a:letter a:sender a:used a:x");
+  EXPECT_EQ(sweep_at(24h + 31min), "a:letter a:sender a:used a:x");
   EXPECT_GT(write("a:gone", {{"state", ""}}), fencing);
+}
+
+TEST_P(rows_of_keys, an_idle_key_loses_its_kept_responses_after_24_hours_also_without_a_tag) {
+  write("a:large", with_requests(2, 3000));
+  write("a:hot", with_requests(140, 1100));
+  key_rows older = with_requests(1);
+  older["requests"] = without_index_tag(older["requests"]);
+  write("a:older", older);
+  const std::ptrdiff_t secrets = rows_with_secrets();
+  EXPECT_EQ(secrets, 2 + 140 + 1);
+  sweep_at(0min);
+  sweep_at(24h - 1min);
+  EXPECT_EQ(rows_with_secrets(), secrets);
+  sweep_at(24h + 1min);
+  EXPECT_EQ(rows_with_secrets(), 0);
+  sweep_at(28h);
+  EXPECT_EQ(sweep_at(29h), "a:hot a:large a:older");
+  EXPECT_EQ(all_rows(), 6U) << "each has its state, and the row for all senders";
+}
+
+TEST_P(rows_of_keys, an_idle_key_loses_the_responses_for_retries_of_the_runtime_and_refuses_those) {
+  wire::Call call;
+  call.mutable_identity()->set_sender(7);
+  call.mutable_identity()->set_sequence(1000);
+  wire::Reply reply;
+  reply.set_payload("secret");
+  kept_requests kept;
+  key_rows rows{{"state", "s"}};
+  kept.record(request_identity(call), reply, 1, false, rows);
+  kept.save(1, false, rows);
+  write("a:k", rows);
+  sweep_at(24h - 1min);
+  EXPECT_EQ(rows_with_secrets(), 1);
+  sweep_at(24h);
+  EXPECT_EQ(rows_with_secrets(), 0);
+  const key_rows claimed = execute({.kind = action::claim_key, .lease = "a:k"}).rows;
+  EXPECT_TRUE(kept_requests::read(claimed)->find(request_identity(call)).value().misrouted());
+}
+
+TEST_P(rows_of_keys, a_large_archive_is_not_claimed_and_is_swept_in_parts) {
+  write("a:k", with_requests(129 * 32 + 5024, 1, true));
+  EXPECT_EQ(execute({.kind = action::claim_key, .lease = "a:k"}).rows.size(), 130U);
+  store_request sweep{.kind = action::sweep_keys, .lease = "a:k", .time_ms = 2};
+  EXPECT_GT(rows_with_secrets(), 0);
+  EXPECT_FALSE(execute(sweep).has_more);
+  EXPECT_EQ(rows_with_secrets(), 0) << "the last request has erased them";
+  EXPECT_EQ(all_rows(), 131U + 5024);
+  sweep.time_ms = (request_retention + request_archive::period).count();
+  EXPECT_TRUE(execute(sweep).has_more);
+  EXPECT_FALSE(execute(sweep).has_more);
+  EXPECT_EQ(all_rows(), 131U);
 }
 
 TEST_P(rows_of_keys, a_lease_without_rows_as_a_restore_leaves_it_expires) {

@@ -51,8 +51,11 @@ TEST(an_idempotency_header, is_hashed_if_it_is_too_long_or_clients_could_share_a
                                    identity_from_header("k", "eve"),
                                    identity_from_header(identity_from_header("k", "bob")),
                                    identity_from_header("k", "", "::1", "shop"),
-                                   identity_from_header("k", "", "127.0.0.1", "shop")};
-  EXPECT_EQ(keys.size(), 7U);
+                                   identity_from_header("k", "", "ann", "shop"),
+                                   identity_from_header("k", "192.0.2.1", "192.0.2.1")};
+  EXPECT_EQ(keys.size(), 8U);
+  EXPECT_TRUE(keys.contains(identity_from_header("k", "", "127.0.0.1", "shop")));
+  EXPECT_EQ(identity_from_header("k", "bob", "192.0.2.1"), identity_from_header("k", "bob", "::1"));
   for (const std::string& key : keys) EXPECT_EQ(key.size(), 71U);
   EXPECT_TRUE(keys.contains(identity_from_header("k", "bob")));
 }

@@ -91,7 +91,7 @@ def test_each_table_has_a_declaration_and_personal_data_have_a_time(site):
 
 
 @installed
-def test_pending_work_is_erased_without_nodes_and_again_in_a_restore_on_postgresql_and_sqlite(site):
+def test_only_dead_letters_are_erased_without_nodes_and_again_in_a_restore_on_postgresql_and_sqlite(site):
     def field(number, content):
         return bytes([8 * number + 2, len(content)]) + content
 
@@ -99,7 +99,8 @@ def test_pending_work_is_erased_without_nodes_and_again_in_a_restore_on_postgres
         return field(1, name) + field(3, field(1, request) + field(8, b'its tag is a letter'))
 
     def exported(name):
-        return len(site.privacy('export', name)['tables'].get('pending work of keys', []))
+        tables = site.privacy('export', name)['tables']
+        return [len(tables.get(place, [])) for place in ('pending work of keys', 'dead letters of keys')]
 
     rows = {'timers': b'\x08\x01' + field(2, timer(b'first', b'ann')) + field(2, timer(b'second', b'bob')),
             f'dead-letter/{1:013}-{1:020}': b'\x08\x01' + field(3, timer(b'third', b'ann'))}
@@ -110,10 +111,11 @@ def test_pending_work_is_erased_without_nodes_and_again_in_a_restore_on_postgres
             site.sql(f"INSERT INTO troupe_values VALUES ('bells:1', '{name}', {literal.format(value.hex())}, 1)")
         site.run('store', 'backup', 'saved')
         site.run('store', 'restore', 'saved')
-        assert site.privacy('erase', 'ann')['tables']['pending work of keys'] == 2
-        assert (exported('ann'), exported('bob')) == (0, 1)
+        assert exported('ann') == [1, 1]
+        assert site.privacy('erase', 'ann', code=1)['tables']['dead letters of keys'] == 1
+        assert exported('ann') == exported('bob') == [1, 0]
         site.run('store', 'restore', 'saved')
-        assert (exported('ann'), exported('bob')) == (0, 1)
+        assert exported('ann') == exported('bob') == [1, 0]
         site.postgresql = None
         site.settings.pop('store.postgresql', None)
 

@@ -143,7 +143,7 @@ TEST_F(a_route, gives_a_stored_key_one_effect_for_an_idempotency_key_over_http_a
   EXPECT_EQ(add("1", R"("a")").body, R"("ka")");
   EXPECT_EQ(add("2", R"("a")").body, R"("kaa")");
   EXPECT_EQ(add(R"("1")", R"("a")").body, R"("ka")");
-  EXPECT_EQ(add("1", R"("b")").status, 400);
+  EXPECT_EQ(add("1", R"("b")").status, 422);
   EXPECT_EQ(unary("shop.Stored/Add", {{"x-routing-key", "k"}, {"idempotency-key", "1"}}).messages,
             std::vector<std::string>{"\n\2ka"});
   EXPECT_EQ(stored.for_key("k").call({}, 1min)->value(), "kaa");
