@@ -20,7 +20,7 @@
 namespace troupe::rollouts {
 namespace {
 
-constexpr int file_format = 1;
+constexpr int gate_file_format = 1;
 
 }  // namespace
 
@@ -31,7 +31,8 @@ saved_gates::saved_gates(std::filesystem::path file, logger log)
 
 void saved_gates::read() try {
   const auto tree = nlohmann::json::parse(std::ifstream(file_));
-  if (tree.at("format") != file_format) throw std::runtime_error("a newer release has written it");
+  if (tree.at("format") != gate_file_format)
+    throw std::runtime_error("a newer release has written it");
   gate_map rules;
   for (const auto& saved : tree.at("gates").items())
     rules.emplace(saved.key(), decode<gate_rule>(saved.value().dump()));
@@ -44,7 +45,7 @@ void saved_gates::read() try {
 void saved_gates::set(gate_map rules) {
   for (auto& [name, rule] : rules) rule.opening.reset();
   if (file_.empty() || in_file_ == rules) return;
-  nlohmann::json tree{{"format", file_format}};
+  nlohmann::json tree{{"format", gate_file_format}};
   for (const auto& [name, rule] : rules) tree["gates"][name] = nlohmann::json::parse(encode(rule));
   const std::error_code failure = replace_private_file(file_, rules.empty() ? "" : tree.dump());
   in_file_ = std::move(rules);
