@@ -11,8 +11,8 @@
 #include <optional>
 
 #include "runtime/http/access_policy.hpp"
-#include "runtime/http/secret_rule.hpp"
 #include "runtime/http/transfer.hpp"
+#include "runtime/shared/secret_rule.hpp"
 
 namespace troupe::http {
 namespace {

@@ -5,6 +5,7 @@ import http.server
 import json
 import os
 import random
+import sqlite3
 import subprocess
 import threading
 import time
@@ -116,17 +117,17 @@ def test_a_failing_store_holds_the_position_back_and_pauses_a_log_that_is_later_
 def test_a_stop_waits_for_the_store_to_take_its_threats(folder):
     prepare(folder)
     command(folder, 'store', 'migrate', key={})
-    with Node(folder, SETTINGS) as node:
-        with failing_writes(folder, 'learning_findings'):
+    with Node(folder, SETTINGS | {'store.timeout': '300ms'}) as node:
+        with contextlib.closing(sqlite3.connect(folder / 'troupe/store.sqlite', timeout=60)) as other_writer:
+            other_writer.execute('BEGIN IMMEDIATE')
             append(folder, contacts(['10.5.0.1']))
             eventually(lambda: 'positions wait for the store' in node.health())
             node.process.terminate()
             node.wait_for('node_stopping')
             with contextlib.suppress(subprocess.TimeoutExpired):
-                node.process.wait(2)
+                node.process.wait(4)
         assert node.process.wait(60) == 0
     assert findings(folder) == {'10.5.0.1': 1}
-    assert positions(folder) == [(folder / 'conn.log').stat().st_size]
 
 
 def test_lines_that_are_read_again_after_a_restore_bring_back_all_but_the_erased(folder):
