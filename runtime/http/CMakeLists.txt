@@ -2,7 +2,7 @@
 # What servers and clients of gRPC share.
 troupe_library(troupe_grpc_wire SOURCES ../grpc/grpc_wire.cpp LIBRARIES troupe_telemetry troupe_codecs)
 troupe_library(troupe_http_rules
-  SOURCES http_api.cpp http_rules.cpp tokens.cpp secret_rule.cpp access_policy.cpp request_reader.cpp responses.cpp route_table.cpp
+  SOURCES http_api.cpp http_rules.cpp tokens.cpp access_policy.cpp request_reader.cpp responses.cpp route_table.cpp
           path_pattern.cpp openapi.cpp connection.cpp connection_table.cpp loop_group.cpp server_state.cpp idempotency_key.cpp
           ../grpc/server/http2_connection.cpp ../grpc/server/grpc_stream.cpp ../grpc/server/grpc_channel.cpp
           route_request.cpp ../grpc/server/route_stream.cpp ../grpc/server/http2_head.cpp decompression.cpp stream_heartbeat.cpp

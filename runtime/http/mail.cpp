@@ -15,8 +15,8 @@
 #include <thread>
 #include <utility>
 
-#include "runtime/http/secret_rule.hpp"
 #include "runtime/http/transfer.hpp"
+#include "runtime/shared/secret_rule.hpp"
 
 namespace troupe {
 namespace {

@@ -6,8 +6,8 @@
 
 #include <stdexcept>
 
-#include "runtime/http/secret_rule.hpp"
 #include "runtime/net/tls_stream.hpp"
+#include "runtime/shared/secret_rule.hpp"
 
 namespace troupe::cache {
 

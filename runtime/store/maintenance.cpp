@@ -8,7 +8,9 @@
 #include <sstream>
 #include <tuple>
 
+#include "runtime/shared/store_log.hpp"
 #include "runtime/store/shared_state.hpp"
+#include "runtime/store/sqlite.hpp"
 
 namespace troupe::store {
 namespace {
@@ -38,6 +40,11 @@ void record_maintenance(sql_connection& connection, std::string_view kind, std::
 
 std::int64_t database_time_ms(sql_connection& connection) {
   return std::stoll(connection.execute("SELECT troupe_now()").at(0).at(0));
+}
+
+result<bool> empty_log(const durable_store& target) {
+  return target.implementation()->pool.query(
+      [&](sql_connection& connection) { return empty_log(connection, target.settings().timeout); });
 }
 
 error require_store(const durable_store& source) {

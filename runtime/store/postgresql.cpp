@@ -15,7 +15,7 @@
 #include <utility>
 
 #include "runtime/http/http_rules.hpp"
-#include "runtime/http/secret_rule.hpp"
+#include "runtime/shared/secret_rule.hpp"
 #include "runtime/store/server_choice.hpp"
 #include "runtime/store/server_list.hpp"
 

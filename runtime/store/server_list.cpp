@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/http/secret_rule.hpp"
+#include "runtime/shared/secret_rule.hpp"
 
 namespace troupe::store {
 namespace {

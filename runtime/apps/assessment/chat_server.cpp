@@ -12,7 +12,7 @@
 #include <fstream>
 
 #include "messages/codecs/percent.hpp"
-#include "runtime/http/secret_rule.hpp"
+#include "runtime/shared/secret_rule.hpp"
 
 namespace troupe::assessment {
 namespace {

@@ -10,8 +10,8 @@
 #include <fstream>
 
 #include "messages/codecs/base64.hpp"
-#include "runtime/http/secret_rule.hpp"
 #include "runtime/modules/alerts/fields.hpp"
+#include "runtime/shared/secret_rule.hpp"
 
 namespace troupe::alerts {
 namespace {

@@ -16,7 +16,7 @@
 #include <sstream>
 #include <thread>
 
-#include "runtime/http/secret_rule.hpp"
+#include "runtime/shared/secret_rule.hpp"
 
 namespace troupe::kafka {
 namespace {

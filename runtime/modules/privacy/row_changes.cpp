@@ -7,8 +7,7 @@
 #include <fmt/format.h>
 
 #include "runtime/modules/privacy/cells.hpp"
-#include "runtime/store/shared_state.hpp"
-#include "runtime/store/sqlite.hpp"
+#include "runtime/shared/store_log.hpp"
 
 namespace troupe::privacy {
 namespace {
@@ -195,10 +194,7 @@ error scrub_files(const durable_store& database, const thread_clock& clock) {
   constexpr int max_attempts = 40;
   const durable_store hasty = database.with_timeout(attempt_time);
   for (int attempt = 1; attempt <= max_attempts; ++attempt) {
-    const result<bool> is_empty =
-        hasty.implementation()->pool.query([&](store::sql_connection& connection) {
-          return store::empty_log(connection, attempt_time);
-        });
+    const result<bool> is_empty = store::empty_log(hasty);
     if (is_empty && *is_empty) return {};
     if (!is_empty && attempt == max_attempts) return is_empty.error();
     pause_for(clock, attempt_time);

@@ -14,7 +14,7 @@
 #include <sstream>
 
 #include "messages/codecs/percent.hpp"
-#include "runtime/http/secret_rule.hpp"
+#include "runtime/shared/secret_rule.hpp"
 
 namespace troupe::tracing {
 namespace {

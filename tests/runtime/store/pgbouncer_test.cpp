@@ -89,6 +89,7 @@ TEST_F(behind_pgbouncer, a_bound_connection_writes_nothing_after_its_server_has_
 }
 
 TEST_F(behind_pgbouncer, a_promoted_server_is_taken_although_the_pooler_greets_as_a_standby) {
+  ASSERT_TRUE(sql("ALTER ROLE troupe RESET default_transaction_isolation"));  // for the standby
   TearDown();
   server->restart_as_standby();
   start_pooler();

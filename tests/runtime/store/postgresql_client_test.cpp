@@ -159,8 +159,8 @@ TEST(a_list_of_servers, demands_tls_wherever_a_password_would_leave_the_machine)
   std::ofstream(folder / "passwords") << "second.invalid:*:*:*:sesame\n";
   std::filesystem::permissions(folder / "passwords", std::filesystem::perms::owner_read);
   EXPECT_EQ(
-      modes("host=first.invalid,second.invalid user=ann passfile=" + folder / "passwords", false),
-      ",require");
+      modes("host=second.invalid,first.invalid user=ann passfile=" + folder / "passwords", false),
+      "require,");
 }
 
 TEST_F(a_client_of_postgresql, names_a_missing_password_file_only_in_its_status) {
