@@ -1,11 +1,11 @@
 #pragma once
 
+#include <troupe/dead_letters.hpp>
 #include <troupe/keeper.hpp>
 #include <troupe/module/alarm.hpp>
 
 #include "actors/pipelines/flow.hpp"
 #include "runtime/pipeline/item_identities.hpp"
-#include "runtime/pipeline/letter_store.hpp"
 #include "runtime/pipeline/pipeline_inbox.hpp"
 #include "runtime/pipeline/pipeline_state.hpp"
 #include "runtime/pipeline/source_delays.hpp"

@@ -157,7 +157,9 @@ assembled_service assemble_service(const service_definition& definition, const s
   const auto& parts = environment.host->parts();
   if (const error problem = check_isolation(definition, parts.is_simulated))
     throw bad_option(definition, problem.text);
-  if (!place.is_version()) require_applicable_options(definition, parts.settings.services);
+  const std::string own_path =
+      concat({relatives.group_path, "/", definition.name});  // also for a shadow
+  if (place.branch == own_path) require_applicable_options(definition, parts.settings.services);
   const auto starts = std::make_shared<worker_starts>();
   claim_series(*environment.host, place.service, options, starts);
   const auto policies =
@@ -168,8 +170,6 @@ assembled_service assemble_service(const service_definition& definition, const s
   // Spans call "services/shop/pricing" what a cluster calls it: "shop/pricing".
   const routing::span_target spans{parts.traces, place.service.substr(place.service.find('/') + 1),
                                    version};
-  const std::string own_path =
-      concat({relatives.group_path, "/", definition.name});  // also for a shadow
   service_connections connections{
       .path = place.branch,
       .host = environment.host,

@@ -417,8 +417,12 @@ class moving_keys : public troubled_keys {
   }
   void start_with_open_breaker() {
     start_with({.breaker = {.open_time = 30s, .probes = 1}});
+    wait(11s);
     for (int number = 0; number < 50; ++number)
       ASSERT_FALSE(key("bad" + std::to_string(number)).call(word("fail"), 1s));
+    // It holds back the keys that have failed since it opened, while none succeeds.
+    for (int number = 0; number < key_count; ++number)
+      ASSERT_FALSE(key(std::to_string(number)).call(word("fail"), 1s));
     ASSERT_TRUE(contains(heard_by(0), "circuit breaker"));
   }
   void send_to_each(std::string_view letters) {
@@ -443,7 +447,7 @@ TEST_F(moving_keys, sends_behind_an_open_breaker_outlast_the_move) {
 }
 
 TEST_F(moving_keys, sends_that_a_rate_limit_holds_up_for_long_outlast_the_move) {
-  start_with({.rate_limit = {.total = key_count / 2}});
+  start_with({.rate_limit = {.total = 10, .total_burst = key_count}});
   send_to_each("abcdefghijkl");
   cluster_->add_node("n2", install_);
   wait(1min);

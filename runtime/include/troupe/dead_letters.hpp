@@ -38,6 +38,24 @@ class letter_ends : public interface {
     group& parent, const std::string& name, const durable_store& store,
     const dead_letter_limits& limits, dead_letter_codec<any_value> codec);
 
+/// Where a node keeps the failed items of pipelines that have no sink for them. Thread-safe.
+class letter_store : public interface {
+ public:
+  struct ends {
+    std::unique_ptr<any_source> source;  // It also gives the letters whose replay was ordered.
+    std::unique_ptr<any_sink> sink;      // of `failed_item<void>`
+  };
+
+  /// For each start of the worker of the pipeline `name`.
+  [[nodiscard]] virtual ends connect(const std::string& name,
+                                     const dead_letter_codec<any_value>& codec,
+                                     std::unique_ptr<any_source> source,
+                                     pipeline_context& context) const = 0;
+};
+
+/// The pipelines that this group's node gets from now on use the store, for as long as that lives.
+void use_letter_store(group& services, const std::shared_ptr<const letter_store>& letters);
+
 template <class T>
 class source_with_replays final : public pipeline_source<T> {
  public:

@@ -11,7 +11,6 @@
 
 #include "runtime/modules/dead_letters/letter_ends.hpp"
 #include "runtime/modules/dead_letters/letter_table.hpp"
-#include "runtime/node/node_context.hpp"
 
 namespace troupe::letters {
 
@@ -130,11 +129,11 @@ result<json> drop_letters(store::sql_connection& connection, const http_request&
 
 class letters_module final : public node_module {
  public:
-  explicit letters_module(const module_context& node)
-      : database_(node.find<durable_store>()), in_node_(node.runtime->parts.letters) {}
+  explicit letters_module(const module_context& node) : database_(node.find<durable_store>()) {}
 
   void add_services(group& services) override {
-    *in_node_ = letters_ = make_letter_store(services, database_);
+    letters_ = make_letter_store(services, database_);
+    detail::use_letter_store(services, letters_);
   }
   void release() override { letters_.reset(); }
 
@@ -195,7 +194,6 @@ class letters_module final : public node_module {
   }
 
   durable_store database_;
-  std::shared_ptr<std::weak_ptr<const detail::letter_store>> in_node_;
   std::shared_ptr<const detail::letter_store> letters_;
 };
 

@@ -1,11 +1,10 @@
 #pragma once
 
+#include <troupe/dead_letters.hpp>
 #include <troupe/group.hpp>
 #include <troupe/store.hpp>
 
 #include <memory>
-
-#include "runtime/pipeline/letter_store.hpp"
 
 namespace troupe::letters {
 

@@ -450,18 +450,19 @@ bool is_for_next_entity(const key_request& request, const error& problem) {
   const key_cell& cell = *request.cell;
   return request.kind == message_kind::send && cell.holder == &request && cell.is_ending() &&
          !cell.is_spawned && !cell.keys().closure() &&
-         (!problem.may_have_run || is_caused_by(failure_cause::ended_actor, problem));
+         (!problem.may_have_run || problem.code == errc::unavailable);
 }
 
 }  // namespace
 
 bool key_requests::give_back_key(key_request& request, any_result& response, time_point now,
                                  key_effects& effects) {
-  const bool has_handler = request.handler.exchange(progress::responded) == progress::begun;
+  const progress reached = request.handler.exchange(progress::responded);
   if (keys_.setup().saves()) return give_back_saved_key(request, response, now, effects);
   const std::lock_guard hold(request.cell->lock);
   if (request.is_kept_by_key) end_deferral(request);
-  if (!response && !has_handler && is_for_next_entity(request, response.error())) {
+  if (!response && reached == progress::not_begun &&
+      is_for_next_entity(request, response.error())) {
     any_value content = request.request;
     keys_.turns().put_back(
         *request.cell, make_message(message_kind::send, request.ids, request.attributes, &content,
@@ -469,7 +470,7 @@ bool key_requests::give_back_key(key_request& request, any_result& response, tim
     free_key(request, &request.state, now, effects);
     return false;
   }
-  if (has_handler) {
+  if (reached == progress::begun) {
     request.is_outlived = true;
     keys_.turns().count_blocked_mailbox(*request.cell);
   } else {

@@ -6,7 +6,7 @@ troupe_test(outbox_and_topics_test SOURCES bank_test.cpp sends_test.cpp topics_t
   LIBRARIES troupe_simulation troupe_cluster troupe_pipelines troupe_bank_proto LABELS chaos)
 target_include_directories(outbox_and_topics_test PRIVATE ${PROJECT_SOURCE_DIR}/docs/examples)
 
-troupe_test(operated_keys_test SOURCES operators_test.cpp outside_faults_test.cpp releases_test.cpp
+troupe_test(operated_keys_test SOURCES operators_test.cpp outside_faults_test.cpp releases_test.cpp requests_test.cpp
   LIBRARIES troupe_simulation troupe_cluster troupe_privacy LABELS chaos)
 
 # For `./dev check bank`.

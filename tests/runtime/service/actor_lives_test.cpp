@@ -641,18 +641,20 @@ TEST_F(an_actor, that_works_is_not_held_back_while_others_open_the_breaker) {
   EXPECT_EQ(fail(0), errc::unavailable);
 }
 
-TEST_F(an_actor, that_keeps_a_reply_is_held_back_by_a_breaker_with_options_of_the_program) {
+TEST_F(an_actor, that_keeps_a_reply_is_not_held_back_by_a_breaker_with_options_of_the_program) {
   const auto keys = add<plain>("keys", {.service = {.breaker = {.open_time = 1h}}});
   const auto poll = begin(keys.for_key("polled"), hold{true});
   for (int index = 0; index < 20; ++index) std::ignore = keys.new_key().call(crash(), 1s);
-  EXPECT_TRUE(state_of(keys.for_key("polled")).starts_with("the circuit breaker"));
+  EXPECT_TRUE(state_of(keys.for_key("new")).starts_with("the circuit breaker"));
+  EXPECT_EQ(state_of(keys.for_key("polled")), "0");
 }
 
 TEST_F(an_actor, that_is_stopped_does_not_wait_for_a_send_that_the_breaker_holds) {
   const auto keys = add<hooked>("keys", {.service = {.breaker = {.open_time = 1h}}});
   const auto actor = spawn(keys, "a");
-  for (int index = 0; index < 20; ++index)
-    std::ignore = keys.spawn(&events_, "b").call(crash(), 1s);
+  services_.implementation()->visit_breakers([](const std::string&, detail::breaker_gate& gate) {
+    gate.apply(breaker_order::force_open);
+  });
   pass(1s);
   actor.send(1);
   settle();
@@ -725,21 +727,21 @@ TEST_F(an_actor, with_a_key_begins_anew_for_the_sends_that_its_stop_has_overtake
     using requests = one_of<int>;
     int operator()(const int& letter) { return *heard = own += static_cast<char>(letter), letter; }
     void operator()(const actor_end& /*end*/, call_context& /*context*/) const { *ended = own; }
-    std::string* heard;
-    std::string* ended;
+    std::shared_ptr<std::string> heard;
+    std::shared_ptr<std::string> ended;
     std::string own = {};
   };
-  std::string heard;
-  std::string ended;
+  const auto heard = std::make_shared<std::string>();
+  const auto ended = std::make_shared<std::string>();
   const auto keys = services_.add_keyed<listener>(
       "keys", {.service = {.rate_limit = {.total = 1, .total_burst = 1}}},
-      [&](const std::string& /*key*/) { return listener{&heard, &ended}; });
+      [=](const std::string& /*key*/) { return listener{heard, ended}; });
   for (const int letter : {'a', 'b', 'c'}) EXPECT_FALSE(keys.for_key("k").send(letter));
   pass(100ms);
   keys.for_key("k").stop();
   pass(5s);
-  EXPECT_EQ(ended, "a");
-  EXPECT_EQ(heard, "bc");
+  EXPECT_EQ(*ended, "a");
+  EXPECT_EQ(*heard, "bc");
 }
 
 TEST_F(an_actor, that_fails_with_many_others_does_not_flood_the_log) {
