@@ -85,11 +85,6 @@ bool is_origin(std::string_view text) {
 
 }  // namespace
 
-http_response urgent_without_token() {
-  return unauthorized(
-      "the priority urgent needs a known token; send one as `Authorization: Bearer TOKEN`");
-}
-
 error check_origins(std::string_view key, const std::string& list) {
   for (const std::string& origin : origins_in(list)) {
     if (is_origin(origin)) continue;
@@ -167,7 +162,8 @@ access_policy::decision access_policy::check_token(const http_request& request,
   const bool is_open =
       needed == http_access::anybody || (needed == http_access::local && is_local(request));
   if (owner == nullptr && is_open) {
-    if (request.header("Troupe-Priority") == "urgent") return {urgent_without_token()};
+    if (request.header("Troupe-Priority") == "urgent")  // Such a request displaces others.
+      return {unauthorized("the priority urgent needs a known token; send one")};
     return {.may_write = !writes_need_operator_};
   }
   if (tokens_.size() == 0) return {unauthorized("this node has no tokens; set http.token_file")};

@@ -52,9 +52,6 @@ class access_policy {
   bool writes_need_operator_;
 };
 
-/// Urgent requests displace others, so a client without a token gets this response.
-[[nodiscard]] http_response urgent_without_token();
-
 /// Returns an error unless each entry in the value of `key` is written as a browser sends it.
 [[nodiscard]] error check_origins(std::string_view key, const std::string& list);
 

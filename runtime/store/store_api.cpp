@@ -38,7 +38,6 @@ std::unique_ptr<sql_connection> open_engine(const store_section& settings) {
 }
 
 std::unique_ptr<sql_connection> open_upgraded(const store::shared_state& state) {
-  if (state.unnamed) state.unnamed->enter();
   const auto& clock_ms = state.simulated.clock_ms;
   auto connection = clock_ms
                         ? store::open_sqlite(state.settings.file, state.settings.timeout, clock_ms)
@@ -179,7 +178,11 @@ store::shared_state::shared_state(const store_section& configured, logger events
             .log = events,
             .intercept = &simulated.use,
             .system = settings.postgresql.empty() ? "sqlite" : "postgresql",
-            .simulated_generation = &simulated.generation}),
+            .simulated_generation = &simulated.generation,
+            .before_use =
+                [this] {
+                  if (unnamed) unnamed->enter();
+                }}),
       queued(settings.outbox_file, configured.outbox_file.empty() ? settings.postgresql : "",
              settings.timeout,
              [this] {

@@ -76,9 +76,8 @@ class workers_that_cannot_start : public testing::Test {
 TEST_F(workers_that_cannot_start, make_a_node_unready_until_one_starts) {
   add_and_crash(1);
   EXPECT_EQ(readiness(), 503);
-  EXPECT_TRUE(
-      health_says("services/model is down: services/model/workers/worker-1 cannot start: [only for "
-                  "operators] no weights"));
+  EXPECT_TRUE(health_says(
+      "services/model is down: services/model/workers/worker-1 cannot start: no weights"));
   is_broken_ = false;
   pass(20s);
   EXPECT_EQ(readiness(), 200);

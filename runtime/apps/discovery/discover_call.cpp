@@ -17,7 +17,6 @@
 #include "runtime/apps/discovery/wire/discover_body.hpp"
 #include "runtime/apps/discovery/wire/discover_response.hpp"
 #include "runtime/apps/discovery/wire/timed_body.hpp"
-#include "runtime/http/access_policy.hpp"
 
 namespace troupe::detail {
 
@@ -45,7 +44,7 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     if (memo_key_) known_ = node_->memo->find(*memo_key_, started_);
     if (auto error = known_ ? recall() : decode()) return reject_body(error);
     if (body_.priority == request_priority::urgent && request_.role == http_access::anybody)
-      return respond_(http::urgent_without_token());
+      return reject_urgency();
     if (auto error = check_deadline()) return respond_(error_response(error));
     if (auto error = check_additions()) return respond_(error_response(error));
     if (auto rejection = project_rejection(node_->learning, request_))
@@ -69,6 +68,15 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     auto response = error_response(reason);
     if (!wire::body_kind_of(request_.header("Content-Type").value_or("")))
       response.status = unsupported_media_type;
+    respond_(std::move(response));
+  }
+
+  // The server does the same for the header Troupe-Priority.
+  void reject_urgency() const {
+    http_response response =
+        error_response({errc::bad_input, "the priority urgent needs a known token; send one"});
+    response.status = 401;
+    response.headers.emplace_back("WWW-Authenticate", "Bearer");
     respond_(std::move(response));
   }
 

@@ -10,7 +10,6 @@
 
 #include "runtime/modules/dead_letters/letter_ends.hpp"
 #include "runtime/modules/dead_letters/letter_table.hpp"
-#include "runtime/pipeline/letter_store.hpp"
 
 namespace troupe::letters {
 namespace {

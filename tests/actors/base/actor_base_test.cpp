@@ -160,7 +160,7 @@ TEST(crash_in, returns_nothing_for_errors_that_are_no_crashes) {
 
 TEST(text_of, returns_a_text_for_a_null_pointer_and_for_an_exception) {
   EXPECT_EQ(text_of(nullptr), "no exception");
-  EXPECT_EQ(text_of(std::make_exception_ptr(std::logic_error("why"))), "why");
+  EXPECT_EQ(text_of(std::make_exception_ptr(std::logic_error("why"))), "[only for operators] why");
 }
 
 /// Holds nothing. It throws at each job and at each tick, and postpones all other messages.

@@ -44,6 +44,7 @@ class Model:
 OPEN = re.compile(r"/(page/.*|health.*|livez|readyz?|metrics|openapi.json|throws|v2(/.*)?|"
                   r"v1/(caller|tree|sla|breakers|chaos|workers|cluster|versions|rollouts|models|past|services))?")
 INFER = '{"inputs": [{"name": "x", "datatype": "INT32", "shape": [1], "data": [1]}]}'
+INPUT = b"*\x12\n\x01x\x12\x05INT32\x1a\x01\x01*\x03\x12\x01\x01"  # The same tensor, as a field of ModelInferRequest.
 
 
 class Secrets(unittest.TestCase):
@@ -56,7 +57,8 @@ class Secrets(unittest.TestCase):
         served = {"python": "python", "generator": "generator", "model": "Model", "open": "Model"}
         settings = [f"--set={each}" for each in (
             "http.port=0", "log.file=log", "http.token_file=token", "rollouts.code_folders=[code]", "store.timeout=30s",
-            "alerts.interval=200ms", f"serving.python={sys.executable}", "services.open.public_versions=0.9, 1.0",
+            "cluster.listen=127.0.0.1:0", "alerts.interval=200ms",
+            f"serving.python={sys.executable}", "services.open.public_versions=0.9, 1.0",
             *(f"serving.services.{name}.code=model.py:{code}" for name, code in served.items()),
             *(f"services.{name}.deadline=30s" for name in served))]
         environment = {"HOME": str(self.folder), "TMPDIR": str(self.folder)}
@@ -67,7 +69,7 @@ class Secrets(unittest.TestCase):
         node = self.enterContext(subprocess.Popen([os.environ["TROUPE"], "node", *settings, "--set=node.drain_time=1s"],
                                                   stdout=subprocess.PIPE, text=True, cwd=self.folder, env=environment))
         self.addCleanup(node.terminate)
-        self.address = next(found[0] for line in node.stdout or [] if (found := re.search(r"127.0.0.1:\d+", line)))
+        self.address = next(found[1] for line in node.stdout or [] if (found := re.search(r"http://(\S+)", line)))
         self.paths = self.read("/openapi.json")["paths"]
 
     def headers(self, caller: str) -> dict[str, str]:
@@ -107,7 +109,8 @@ class Secrets(unittest.TestCase):
             time.sleep(0.05)
 
     def activate(self, service: str, version: str) -> None:
-        self.until(lambda: self.send("operator", "post", f"/v1/rollouts/activate?service={service}&version={version}")[0] == 200)
+        order = f"/v1/rollouts/activate?service={service}&version={version}"
+        self.until(lambda: self.send("operator", "post", order)[0] == 200)
 
     def failing_calls(self, caller: str) -> Iterator[str]:
         for name in CALLED:
@@ -117,7 +120,7 @@ class Secrets(unittest.TestCase):
         yield self.send(caller, "get", "/throws")[1]
         for method in "Plain", "Method", "Quote":
             yield self.call(caller, "test.Throwers/" + method)
-        yield self.call(caller, "inference.GRPCInferenceService/ModelInfer", b"\n\x06python")
+        yield self.call(caller, "inference.GRPCInferenceService/ModelInfer", b"\n\x06python" + INPUT)
 
     def requests(self) -> Iterator[tuple[str, str]]:
         """Each route of the node, with each value that makes a parameter name something that has failed."""
@@ -169,14 +172,15 @@ class Secrets(unittest.TestCase):
                 self.send(caller, "post", f"/v1/services/{service}", "1", Troupe_Version=version)[1],
                 self.send(caller, "post", f"/v2/models/{service}/versions/{version}/infer", INFER)[1],
                 self.send(caller, "post", f"/v2/models/{service}/versions/{version[0]}/infer", INFER)[1],
-                self.call(caller, "inference.GRPCInferenceService/ModelInfer", message))]
+                self.call(caller, "inference.GRPCInferenceService/ModelInfer", message + INPUT))]
 
         for service in "model", "open":
             self.activate(service, "2.0")
             self.until(lambda: "Troupe-Version: 2.0" in self.send("stranger", "post", f"/v1/services/{service}", "1")[1])
         for caller in "stranger", "viewer":
             self.assertEqual(pin(caller, "model", "1.0"), [False] * 4, caller)
-        for caller, service, version in ("operator", "model", "1.0"), ("stranger", "model", "2.0"), ("stranger", "open", "1.0"):
+        for caller, service, version in [("operator", "model", "1.0"), ("stranger", "model", "2.0"),
+                                         ("stranger", "open", "1.0")]:
             self.assertEqual(pin(caller, service, version), [True] * 4, caller)
             self.assertIn(f"Troupe-Version: {version}",
                           self.send(caller, "post", f"/v1/services/{service}", "1", Troupe_Version=version)[1])

@@ -45,8 +45,8 @@ TEST_F(node_start, modules_are_stopped_if_the_server_cannot_listen) {
   server_error_ = {errc::unavailable, "the port is in use"};
   EXPECT_EQ(start_error(), "the port is in use");
   EXPECT_EQ(calls_,
-            (lines{"shop.routes", "stock.routes", "server.start", "shop.prepare_stop 2000ms",
-                   "stock.prepare_stop 2000ms", "shop.close 2000ms", "stock.close 2000ms",
+            (lines{"shop.routes", "stock.routes", "server.start", "shop.prepare_stop 25000ms",
+                   "stock.prepare_stop 25000ms", "shop.close 25000ms", "stock.close 25000ms",
                    "shop.save unready", "stock.save unready", "shop.release", "stock.release"}));
   EXPECT_EQ(log_->take(), (lines{"info node_stopping open_requests=0", "info node_stopped"}));
 }
@@ -143,7 +143,8 @@ TEST_F(running_node, a_crash_is_a_warning_that_names_the_request_and_restarts_la
   start();
   send(shop_, crash, 42);
   EXPECT_EQ(log_->take(log_level::debug),
-            (lines{"warn child_ended path=shop incarnation=1 reason=out of tea request=42",
+            (lines{"warn child_ended path=shop incarnation=1 reason=[only for operators] out of "
+                   "tea request=42",
                    "debug child_ended path=stock incarnation=1 reason=shutdown",
                    "debug child_started path=shop incarnation=2 reason=",
                    "debug child_started path=stock incarnation=2 reason="}));
@@ -253,11 +254,12 @@ TEST_F(node_stop, a_module_that_throws_keeps_no_other_from_any_step) {
   shop_.on_call = [](const std::string& call) { throw std::runtime_error("no " + call); };
   node_->stop();
   EXPECT_EQ(calls_.size(), 10U);
-  EXPECT_EQ(
-      log_->take(),
-      (lines{"info node_stopping open_requests=0", "error module_threw reason=no prepare_stop",
-             "error module_threw reason=no close", "error module_threw reason=no save",
-             "error module_threw reason=no release", "info node_stopped"}));
+  EXPECT_EQ(log_->take(), (lines{"info node_stopping open_requests=0",
+                                 "error module_threw reason=[only for operators] no prepare_stop",
+                                 "error module_threw reason=[only for operators] no close",
+                                 "error module_threw reason=[only for operators] no save",
+                                 "error module_threw reason=[only for operators] no release",
+                                 "info node_stopped"}));
 }
 
 TEST_F(node_stop, modules_learn_that_the_node_was_dead) {

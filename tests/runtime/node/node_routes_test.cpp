@@ -199,7 +199,7 @@ TEST_F(node_pages, the_tree_shows_restarts_reasons_and_mailboxes) {
   EXPECT_EQ(entries[2], R"({"path": "shop", "supervisor": false, "incarnation": 1, "restarts": 0,
       "running": true, "last_reason": "", "mailbox_length": 3})"_json);
   EXPECT_EQ(entries[3], R"({"path": "stock", "supervisor": false, "incarnation": 2, "restarts": 1,
-      "running": false, "last_reason": "crashed: [hidden]", "mailbox_length": 0})"_json);
+      "running": false, "last_reason": "crashed: [only for operators] out of tea", "mailbox_length": 0})"_json);
 }
 
 TEST_F(node_pages, the_objectives_come_with_the_name_of_the_node_and_the_unix_time) {

@@ -104,7 +104,7 @@ TEST_F(router_actor, waiting_jobs_learn_why_no_worker_is_left) {
   notify(child_down{.path = "stage/w", .incarnation = {1}, .reason = {errc::crashed, "bug"}});
   EXPECT_EQ(error_of(first), (error{errc::unavailable, "the last worker ended: bug"}));
   crash(0);
-  EXPECT_EQ(error_of(running), (error{errc::unavailable, "bug"}));
+  EXPECT_EQ(error_of(running), (error{errc::unavailable, "[only for operators] bug"}));
   add_worker("stage/w");
   send(3);
   const auto second = send(4);
@@ -217,10 +217,12 @@ TEST_F(router_actor, a_job_that_is_not_tried_again_learns_why) {
   const auto no_time = send(2, 1ns);
   crash(0);
   crash(1);
-  EXPECT_EQ(error_of(no_budget),
-            (error{errc::crashed, "bug; as many jobs are tried again as may"}));
+  EXPECT_EQ(
+      error_of(no_budget),
+      (error{errc::crashed, "[only for operators] bug; as many jobs are tried again as may"}));
   EXPECT_EQ(error_of(no_time),
-            (error{errc::crashed, "bug; its deadline leaves no time for another attempt"}));
+            (error{errc::crashed,
+                   "[only for operators] bug; its deadline leaves no time for another attempt"}));
   EXPECT_EQ(metrics(), "abandoned=2 crashes=2 not_retried=1 workers=1");
 }
 
@@ -231,9 +233,10 @@ TEST_F(router_actor, each_poisoned_job_is_reported_and_its_content_is_quarantine
     add_worker("w");
     const auto response = send(id, 1s, poison);
     crash(id - 1);
-    EXPECT_EQ(error_of(response), (error{errc::poisoned, "bug"}));
+    EXPECT_EQ(error_of(response), (error{errc::poisoned, "[only for operators] bug"}));
   }
-  EXPECT_EQ(poisoned_, (std::vector<dead_letter>{{"w", {1}, "bug", 1}, {"w", {2}, "bug", 1}}));
+  EXPECT_EQ(poisoned_, (std::vector<dead_letter>{{"w", {1}, "[only for operators] bug", 1},
+                                                 {"w", {2}, "[only for operators] bug", 1}}));
   EXPECT_EQ(error_of(send(3, 1s, poison)),
             (error{errc::poisoned, "the same input killed its workers before"}));
   EXPECT_EQ(metrics(), "poisoned=2 quarantined=1 crashes=2 workers=1");

@@ -43,7 +43,7 @@ TEST_F(router_inputs, only_the_error_of_an_ended_receiver_means_that_a_job_was_d
 
 TEST_F(router_inputs, a_crash_counts_whichever_request_its_error_names) {
   start({.kills_limit = 1});
-  const std::string text(5000, 'x');
+  const std::string text = "[only for operators] " + std::string(5000, 'x');
   for (const std::uint64_t killer : {0U, 1U, 2U}) {
     add_worker("w");
     const auto response = send(1);

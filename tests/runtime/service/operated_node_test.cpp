@@ -130,7 +130,7 @@ TEST_F(operated_node, health_checks_of_the_program_are_components) {
   EXPECT_TRUE(contains(body, R"({"name":"disk","score":1.0,"status":"healthy")")) << body;
   EXPECT_TRUE(contains(
       body, R"({"name":"database","score":0.0,"status":"unhealthy","why":"no connection"})"));
-  EXPECT_TRUE(contains(body, "its check threw: [hidden]"));
+  EXPECT_TRUE(contains(body, "its check threw: oops"));
 }
 
 TEST_F(operated_node, health_checks_that_hang_hold_up_neither_metrics_nor_probes_nor_orders) {

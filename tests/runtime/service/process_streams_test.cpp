@@ -119,7 +119,7 @@ TEST_F(worker_process, the_metrics_of_a_process_are_exported_up_to_their_limit) 
 }
 
 TEST_F(worker_process, processes_are_measured_and_their_crashes_and_restarts_are_counted) {
-  const text_service shop = add_shop("shop");
+  const text_service shop = add_shop("shop", {.idempotent = true});
   const auto value_of = [this](const std::string& name) {
     const std::string series = name + R"({service="services/shop",version="1.0"} )";
     const std::string page = node_.metrics_text();

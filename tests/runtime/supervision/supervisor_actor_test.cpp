@@ -160,8 +160,10 @@ TEST_F(supervisor_actor_test, a_message_that_kills_its_handler_without_a_waiting
   }
   const auto letters = report().dead_letters;
   ASSERT_EQ(letters.size(), 1u);
-  EXPECT_EQ(letters[0],
-            (dead_letter{.path = "a", .id = {7}, .reason = "scripted crash", .kills = 2}));
+  EXPECT_EQ(
+      letters[0],
+      (dead_letter{
+          .path = "a", .id = {7}, .reason = "[only for operators] scripted crash", .kills = 2}));
 }
 
 TEST_F(supervisor_actor_test, the_heir_slot_passes_state_to_the_next_incarnation) {

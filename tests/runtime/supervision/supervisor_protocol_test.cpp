@@ -131,11 +131,10 @@ TEST_F(supervisor_protocol, whoever_waits_for_the_start_learns_why_the_superviso
   start(plan_of({failing("a")}, {.max_restarts = 1}));
   const auto started = request_now<caf::ok_atom>(top_, start_atom::value);
   advance(1200ms);
-  EXPECT_EQ(
-      error_of(started),
-      (error{errc::unavailable,
-             "gave up after 1 restarts within its period; last: a (crashed: did not start: no "
-             "room)"}));
+  EXPECT_EQ(error_of(started), (error{errc::unavailable,
+                                      "gave up after 1 restarts within its period; last: a "
+                                      "(crashed: did not start: [only for operators] no "
+                                      "room)"}));
 }
 
 TEST_F(supervisor_protocol, a_stopping_supervisor_takes_no_child_and_responds_to_each_stop) {
@@ -264,9 +263,9 @@ TEST_F(supervisor_protocol, others_get_the_decorated_handle_but_the_stop_goes_to
 
 TEST_F(supervisor_protocol, a_spawn_function_that_returns_no_actor_has_failed) {
   start(plan_of({actor_child("a", [](spawn_context&) { return caf::actor{}; })}));
-  EXPECT_EQ(
-      take_events().at(0),
-      "child_start_failed 'a' 1 crashed: did not start: the spawn function returned no actor");
+  EXPECT_EQ(take_events().at(0),
+            "child_start_failed 'a' 1 crashed: did not start: [only for operators] the spawn "
+            "function returned no actor");
 }
 
 TEST_F(supervisor_protocol, the_jitter_of_pauses_comes_from_the_seed_and_the_path) {
