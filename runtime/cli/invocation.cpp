@@ -253,12 +253,11 @@ const options& invocation::settings() const {
 std::string invocation::node_url(const std::string& position) const {
   if (!position.empty() && has(position)) return value(position);
   std::string url = entry_.declared.asks_node ? value("--node") : "";
-  if (url.empty() && !(entry_.owner.empty() && has("--node"))) {
-    const auto named = io_.environment.find("TROUPE_NODE");
-    if (named == io_.environment.end() || named->second.empty())
-      return entry_.owner.empty() ? usual_node_url : local_url(settings().http);
-    url = named->second;
-  }
+  const auto named = io_.environment.find("TROUPE_NODE");
+  const bool has_option = entry_.declared.asks_node && has("--node");
+  if (!has_option && named != io_.environment.end() && !named->second.empty()) url = named->second;
+  if (url.empty() && !(entry_.owner.empty() && has("--node")))
+    return entry_.owner.empty() ? usual_node_url : local_url(settings().http);
   return url.substr(0, url.find_last_not_of('/') + 1);
 }
 
