@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 #include <troupe/support/clean_text.hpp>
+#include <troupe/support/private_text.hpp>
 #include <troupe/trace_span.hpp>
 
 #include <algorithm>
@@ -27,7 +28,7 @@ bool is_about_content(rd_kafka_resp_err_t code) {
 
 // Its value is never null, which would delete an earlier dead letter in a compacted topic.
 void make_dead_letter(output& content, const std::string& reason) {
-  content.headers["troupe-error"] = clean_text(reason.substr(0, 1000));
+  content.headers["troupe-error"] = clean_text(unmarked(reason).substr(0, 1000));
   content.headers["troupe-bytes"] = content.value ? std::to_string(content.value->size()) : "-1";
   content.key = content.key.substr(0, max_dead_key_bytes);
   content.value = content.value ? content.value->substr(0, max_dead_value_bytes) : "";

@@ -51,7 +51,8 @@ class a_canary_of_a_stage : public testing::Test {
     wait(2s);
     const pipeline_inlet<amount> inlet(1000);
     add_pipeline(world_.node("n1"), "items", inlet.source(), stages,
-                 sink_function<amount>([this](const amount&) { ++arrived_; }), {.ordered = true});
+                 sink_function<amount>([this](const amount&) { ++arrived_; }), {.ordered = true},
+                 discarding_sink<amount>());
     for (int index = 0; index < count; ++index) {
       amount item;
       item.set_value(index % 2 * index);
