@@ -8,9 +8,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <string>
 #include <tuple>
+#include <utility>
 
 #include "actors/cluster/cluster_context.hpp"
 #include "actors/cluster/cluster_readiness.hpp"
@@ -117,15 +117,19 @@ TEST_F(owners, a_node_that_hears_all_but_is_not_heard_stops_before_it_is_declare
 
 TEST_F(owners, a_node_that_wakes_up_serves_no_call_with_a_state_that_was_replaced) {
   start_with(3);
+  std::string outcome;
+  call_request first = request_for("memory", keys[2], 10s);
+  first.done = [&](const wire::Reply& reply) { outcome = reply.payload() + reply.error_code(); };
   nodes[2].pause();
+  // It runs before the node's next tick.
+  nodes[2].run([&] { nodes[2].state().outgoing().start(std::move(first)); });
   wait(6s);
   EXPECT_EQ(count_at(0, 2, 1s), "1");
   EXPECT_EQ(count_at(0, 2, 1s), "2");
-  const std::shared_ptr<std::string> first = begin_call(2, request_for("memory", keys[2], 5s));
   nodes.isolate({2});
   nodes[2].resume();
   wait(6s);
-  EXPECT_EQ(*first, "unavailable");
+  EXPECT_EQ(outcome, "unavailable");
 }
 
 TEST_F(owners, the_keys_of_a_removed_member_begin_only_when_it_must_have_stopped) {
@@ -376,6 +380,7 @@ TEST_P(drawn_splits, never_give_a_key_two_owners) {
   call_for(8s);
   EXPECT_TRUE(world.violations.empty()) << world.violations.front();
   EXPECT_TRUE(come_to_agree());
+  world.on_change = [](const wire::Call&, std::uint64_t) {};
   for (const std::size_t host : nodes.hosts())
     EXPECT_EQ(call(host, "memory", "new"), std::to_string(host + 1));
 }

@@ -116,6 +116,19 @@ TEST_F(linked_nodes, carry_calls_and_sends_while_both_actors_are_held) {
   EXPECT_TRUE(has_passed);
 }
 
+// So it is for a process that wakes up from a pause.
+TEST_F(linked_nodes, admit_no_local_call_after_their_tenure_although_the_actor_is_held) {
+  const auto fast_beat = [](options& settings) { settings.cluster.heartbeat_interval = 100ms; };
+  start("oldest", fast_beat);
+  cluster_node& server = start("server", fast_beat);
+  server.add_keyed<ladder>("ladders");
+  const service<number, number> key = handle_of(server, "ladders").for_key("a");
+  ASSERT_EQ(ask(key, 1), 1);
+  const held_actor held(server);
+  const auto end = std::chrono::steady_clock::now() + patience;
+  while (key.call({}, 500ms)) ASSERT_LT(std::chrono::steady_clock::now(), end);
+}
+
 TEST_F(linked_nodes, on_several_threads_keep_the_order_of_each_key_while_a_node_joins) {
   const auto many_threads = [](options& settings) { settings.node.scheduler_threads = 12; };
   constexpr int keys = 20;
