@@ -35,6 +35,16 @@ std::string data_record(data_kind kind, std::string_view name) {
   return concat({kind == data_kind::lease ? ":lease:1:" : ":module:1:", name});
 }
 
+std::string inherited_record(data_kind kind, std::string_view name) {
+  return concat({":inherited", data_record(kind, name)});
+}
+
+// An empty text stands for unknown nodes.
+bool may_be_among(const std::string& lines, const std::string& node) {
+  return lines.empty() || node.empty() ||
+         concat({"\n", lines, "\n"}).contains(concat({"\n", node, "\n"}));
+}
+
 std::string title_of(data_kind kind, std::string_view name) {
   return concat({kind == data_kind::lease ? "the stored data of '" : "the tables of the module '",
                  name, "'"});
@@ -209,9 +219,9 @@ void default_store::claim_in_shared_file(data_kind kind, const std::string& name
   const auto connection = open_sqlite(shared_file_, timeout_);
   const std::string record = data_record(kind, name);
   if (read_record(*connection, record) == name_) return;
-  std::set<std::string> other_nodes;
-  if (kind == data_kind::lease && !user_.lone_node.empty())
-    other_nodes = last_writers(*connection, name);
+  const std::set<std::string> writers =
+      kind == data_kind::lease ? last_writers(*connection, name) : std::set<std::string>{};
+  std::set<std::string> other_nodes = user_.lone_node.empty() ? std::set<std::string>{} : writers;
   other_nodes.erase(user_.lone_node);
   connection->exclusive_transaction([&] {
     const std::optional<std::string> user = read_record(*connection, record);
@@ -221,22 +231,28 @@ void default_store::claim_in_shared_file(data_kind kind, const std::string& name
       reject(concat(
           {title_of(kind, name), ", which a node named '", *other_nodes.begin(), "' has written"}));
     }
+    if (!user && has_data(*connection, kind, name))
+      write_record(*connection, inherited_record(kind, name), join(writers, "\n"));
     write_record(*connection, record, name_);
   });
 }
 
 // The file of other programs must not stop this one for as long as it is damaged or locked.
 void default_store::require_nothing_left_behind(data_kind kind, const std::string& name) const {
-  bool is_unclaimed = false;
+  bool may_be_own = false;
   try {
     if (!may_exist(shared_file_)) return;
     const auto connection = open_sqlite(shared_file_, timeout_);
-    is_unclaimed =
-        !read_record(*connection, data_record(kind, name)) && has_data(*connection, kind, name);
+    // That another program has found them first does not prove that it wrote them.
+    const std::optional<std::string> writers =
+        read_record(*connection, inherited_record(kind, name));
+    may_be_own = writers ? may_be_among(*writers, user_.lone_node)
+                         : !read_record(*connection, data_record(kind, name)) &&
+                               has_data(*connection, kind, name);
   } catch (const sql_error& failure) {
     log_.warn("shared_store_not_read", {{"reason", failure.what()}});
   }
-  if (is_unclaimed) reject(title_of(kind, name));
+  if (may_be_own) reject(title_of(kind, name));
 }
 
 void default_store::reject(std::string_view reason) const {

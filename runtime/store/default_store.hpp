@@ -39,6 +39,7 @@ enum class data_kind : std::uint8_t { lease, module };
 ///   :program:1:NAME                 the executable of a program that uses this file
 ///   :owner:1                        the program that has created the shared file, or taken it over
 ///   :lease:1:NAME, :module:1:NAME   the program that has these data in the shared file
+///   :inherited:lease:1:NAME, ...    if it has found them there: the nodes that had written them, one in each line
 class default_store {
  public:
   /// Reads the shared file unless the program has its own. It creates nothing.

@@ -86,10 +86,20 @@ TEST_F(default_stores, a_namesake_is_rejected_but_a_new_release_or_a_move_is_not
 TEST_F(default_stores, a_program_takes_over_its_old_data_where_a_rollback_finds_them) {
   deposit(older_release(), "accounts");
   EXPECT_EQ(run("bank", "accounts"), shared_);
-  EXPECT_EQ(run("game", "accounts"), own("game"));
+  EXPECT_EQ(run("game", "accounts", "game"), own("game"));
   EXPECT_EQ(run("bank", "accounts"), shared_);
   EXPECT_EQ(older_release().get("accounts:ann", "state")->value, "500");
   EXPECT_EQ(*older_release().schema_version(), 2U);
+}
+
+TEST_F(default_stores, no_program_begins_empty_beside_data_that_another_has_only_inherited) {
+  deposit(older_release(), "accounts");
+  EXPECT_EQ(run("game", "accounts"), shared_);
+  EXPECT_EQ(run("game", "scores"), shared_);
+  deposit(older_release(), "scores");
+  EXPECT_PRED1(names_the_key, run("bank", "accounts"));
+  EXPECT_PRED1(names_the_key, run("bank", "accounts", ""));
+  EXPECT_EQ(run("bank", "scores"), own("bank"));
 }
 
 TEST_F(default_stores, nobody_takes_the_file_over_while_an_older_release_has_it_open) {
