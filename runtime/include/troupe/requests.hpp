@@ -156,6 +156,7 @@ template <class Worker, class... Message>
 struct all_handlers<Worker, one_of<Message...>> {
   static constexpr bool takes_batches = false;
   static constexpr bool takes_context = (handler_for<Worker, Message>::takes_context || ...);
+  static constexpr bool is_coroutine = (handler_for<Worker, Message>::is_coroutine || ...);
   static constexpr bool takes_over = (handler_for<Worker, Message>::takes_over || ...);
   [[maybe_unused]] static constexpr std::array are_const{handler_for<Worker, Message>::is_const...};
   [[maybe_unused]] static constexpr std::array suspend{

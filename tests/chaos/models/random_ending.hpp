@@ -33,7 +33,7 @@ namespace troupe::chaos {
   const bool was_request = random.chance(0.2);
   const auto thrown = std::make_exception_ptr(std::runtime_error("a defect"));
   return {.exit_reason = crash_error(thrown, killer, was_request),
-          .reason = {errc::crashed, "a defect"},
+          .reason = {errc::crashed, "[only for operators] a defect"},
           .is_failure = true,
           .killer = killer,
           .is_dead_letter = killer && !was_request};

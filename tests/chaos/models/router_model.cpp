@@ -248,7 +248,10 @@ void router_model::retry(job& open, outcome loss, double jitter) {
 
 void router_model::poison(job& open, const std::string& path) {
   auto& letters = report_.dead_letters;
-  letters.push_back({.path = path, .id = open.spec.id, .reason = "a defect", .kills = open.kills});
+  letters.push_back({.path = path,
+                     .id = open.spec.id,
+                     .reason = "[only for operators] a defect",
+                     .kills = open.kills});
   if (letters.size() > rules_.dead_letters_limit) letters.erase(letters.begin());
   if (!letters.empty()) effects_.add(now_, "dead letter", subject_of(open.spec.id));
   const auto content = open.spec.content;

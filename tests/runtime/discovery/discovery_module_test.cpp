@@ -166,7 +166,8 @@ TEST_F(request_outcomes, a_callback_that_throws_is_logged_and_its_request_is_clo
   for (int count = 0; count < 2; ++count) {  // The second answer comes from the process cache.
     module->discover(request_number(41), [](auto) { throw std::runtime_error("oops"); });
     settle();
-    EXPECT_EQ(take_log(), text_lines{"error callback_threw reason=oops request=41"});
+    EXPECT_EQ(take_log(),
+              text_lines{"error callback_threw reason=[only for operators] oops request=41"});
     EXPECT_EQ(module->open_requests(), 0U);
   }
 }
@@ -283,10 +284,7 @@ TEST_F(module_routes, use_a_cluster_that_is_joined_later_but_forwarded_requests_
   start();
   const auto routes = module->routes();
   module->join({.forward = {},
-                .invalidate_others =
-                    [](auto, auto done) {
-                      done({errc::unavailable, "beta"});
-                    },
+                .invalidate_others = [](auto, auto done) { done({errc::unavailable, "beta"}); },
                 .headers = {}});
   const auto exchange = std::make_shared<recorded_exchange>();
   routes.at(1).handler({}, http_responder(exchange));

@@ -88,8 +88,10 @@ TEST_F(router_test, a_job_that_kills_two_workers_is_poisoned_and_kept_as_a_dead_
   EXPECT_EQ(script_->kills[7], 98);
   const auto letters = report().dead_letters;
   ASSERT_EQ(letters.size(), 1u);
-  EXPECT_EQ(letters[0],
-            (dead_letter{.path = "worker-1", .id = {7}, .reason = "scripted crash", .kills = 2}));
+  EXPECT_EQ(letters[0], (dead_letter{.path = "worker-1",
+                                     .id = {7},
+                                     .reason = "[only for operators] scripted crash",
+                                     .kills = 2}));
 }
 
 TEST_F(router_test, jobs_queued_behind_a_crash_are_sent_again_and_are_not_blamed) {

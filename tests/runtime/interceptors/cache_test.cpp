@@ -153,6 +153,18 @@ TEST_F(cache_of_callers, so_does_that_of_a_handler_that_cannot_learn_who_calls) 
   EXPECT_EQ(*send(as("ben"), 1), "10");
 }
 
+TEST_F(cache_of_callers, a_coroutine_without_a_context_learns_of_its_caller_from_what_it_awaits) {
+  const auto letters = services_.add_function("letters", [](const int&, call_context& context) {
+    return static_cast<int>(context.attributes().caller.size());
+  });
+  target_ = services_.add_function(
+      "a", [letters](const int& request) -> task<int> { co_return co_await letters.call(request); },
+      {.cache = {.time_to_live = 10s}});
+  settle();
+  EXPECT_EQ(*send(as("ann"), 1), "3");
+  EXPECT_EQ(*send(as("cy"), 1), "2");
+}
+
 TEST_F(cache_of_callers, the_response_of_an_interceptor_behind_the_cache_is_not_shared) {
   struct letter_counter : interceptor {
     interception before(intercepted_call& call) override {
