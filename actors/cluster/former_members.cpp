@@ -21,10 +21,11 @@ void former_members::link_up(const wire::Member& peer, time_point now) {
   note_absence(peer.address());
 }
 
-void former_members::receive_view(const std::string& name) {
-  if (newcomers_.contains(name)) return;
+bool former_members::receive_view(const std::string& name) {
+  if (newcomers_.contains(name)) return false;
   awaited_.clear();
   last_dial_ = time_point::min();
+  return true;
 }
 
 void former_members::note_absence(const std::string& address) {

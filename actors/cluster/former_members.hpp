@@ -31,8 +31,8 @@ class former_members {
 
   /// With the record of its Hello.
   void link_up(const wire::Member& peer, time_point now);
-  /// The member has sent all records.
-  void receive_view(const std::string& name);
+  /// The member has sent all records. Returns whether they are those of a running cluster.
+  [[nodiscard]] bool receive_view(const std::string& name);
   /// No member of this cluster listens there.
   void note_absence(const std::string& address);
   /// Returns whether it was awaited.

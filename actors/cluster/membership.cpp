@@ -36,13 +36,16 @@ void membership::link_up(const wire::Member& peer) {
   // After so long a time, the others may have declared this node down and forgotten that.
   if (self().is_up() && !has_majority_ && context_.now - last_majority_ > member_table::retention)
     accept_eviction();
+  // The peer learns before any call whether it was declared down or has a predecessor.
+  wire::Frame frame;
+  if (const member* earlier = table_.find(peer.name());
+      earlier != nullptr && earlier->record.node_id() != peer.node_id())
+    table_.add_to(*frame.mutable_view(), *earlier);
   table_.merge(peer);
   auto* known = table_.find(peer.name());
   if (known == nullptr) return;  // There is no room, and the link ends for want of heartbeats.
   known->link = contact{peer.node_id(), failure_detector(context_.now, context_.interval)};
   known->link->heartbeat.set_view_digest(table_.digest());
-  // The peer learns before any call whether it was declared down or has a predecessor.
-  wire::Frame frame;
   table_.add_to(*frame.mutable_view(), *known);
   table_.add_to(*frame.mutable_view(), self());
   send_(peer.name(), frame);
@@ -107,7 +110,8 @@ void membership::receive_own_name(const wire::Member& record) {
     if (record.state() == wire::Member::DOWN && !self().is_gone()) accept_eviction();
     return;
   }
-  inherits_vote_ |= record.state() == wire::Member::UP && own.state() == wire::Member::JOINING;
+  inherits_vote_ |=
+      record.state() == wire::Member::UP && (own.state() == wire::Member::JOINING || is_unsure_);
   rival_claims_ =
       std::exchange(rival_id_, record.node_id()) == record.node_id() ? rival_claims_ + 1 : 1;
   if (rival_claims_ >= max_rival_claims && is_older(record, own) &&
@@ -173,7 +177,7 @@ membership::vote membership::count_votes(const member& counter, const opinion& a
   bool all_heed_arbiter = true;
   const member* oldest = &counter;
   for (const auto& [name, voter] : table_.all()) {
-    if (!voter.is_up() && &voter != &counter) continue;
+    if ((!voter.is_up() || voter.is_self) && &voter != &counter) continue;
     lead += agrees(voter) ? 1 : -1;
     all_heed_arbiter &= voter.record.heeds_arbiter();
     if (is_older(voter.record, oldest->record)) oldest = &voter;
@@ -183,6 +187,21 @@ membership::vote membership::count_votes(const member& counter, const opinion& a
   return all_heed_arbiter ? vote::left_to_store : vote::lost;
 }
 
+bool membership::has_majority_without_self(const member& peer) {
+  const auto is_heard = [&peer](const member& voter) { return !peer.suspects(voter); };
+  return peer.is_up() && peer.is_reachable() && count_votes(peer, is_heard) == vote::won;
+}
+
+void membership::rejoin_through(const std::string& name) {
+  const member* const peer = table_.find(name);
+  if (std::exchange(inherits_vote_, false) || (peer != nullptr && has_majority_without_self(*peer)))
+    return;
+  const auto is_other_voter = [](const auto& named) {
+    return named.second.is_up() && !named.second.is_self;
+  };
+  if (self().is_up() && std::ranges::any_of(table_.all(), is_other_voter)) accept_eviction();
+}
+
 // A new vote must not turn a minority into a second majority, so it needs a member that has a majority without it.
 bool membership::may_come_up() {
   if (count_votes(self(), &member::is_reachable) == vote::lost) return false;
@@ -190,8 +209,7 @@ bool membership::may_come_up() {
   for (const auto& [name, peer] : table_.all()) {
     if (!peer.is_up()) continue;
     has_voters = true;
-    const auto is_heard = [&peer](const member& voter) { return !peer.suspects(voter); };
-    if (peer.is_reachable() && count_votes(peer, is_heard) == vote::won) return true;
+    if (has_majority_without_self(peer)) return true;
   }
   return !has_voters || inherits_vote_;
 }

@@ -59,6 +59,9 @@ class membership {
   [[nodiscard]] error remove(const std::string& name);
   /// This node has learned that it was declared down.
   void accept_eviction();
+  /// This node was unsure, and has the view of the member, which belongs to a running cluster. It stays up only if it could
+  /// have joined through that member.
+  void rejoin_through(const std::string& name);
   /// The member has said that it knows that it is down.
   void release_promise(const std::string& name);
   /// While a node is unsure whether it is part of a larger cluster, it knows no owner of any key. See `former_members`.
@@ -96,8 +99,9 @@ class membership {
   void update_majority();
   void update_accusation(member& suspect);
   void declare_down(member& suspect);
-  /// As `counter` would count them.
+  /// As `counter` would count them. If that is another member, this node does not count.
   [[nodiscard]] vote count_votes(const member& counter, const opinion& agrees);
+  [[nodiscard]] bool has_majority_without_self(const member& peer);
   [[nodiscard]] bool may_come_up();
   [[nodiscard]] bool is_due_for_eviction(const member& suspect) const;
   [[nodiscard]] wire::Frame make_heartbeat();

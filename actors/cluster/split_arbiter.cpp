@@ -55,7 +55,7 @@ void split_arbiter::name_arbiter() {
   const wire::Member& own = members_.self().record;
   if (!own.arbiter().empty() || members_.table().size() < 2 || !members_.self().is_up()) return;
   const auto announce = [this](const std::string& id) {
-    members_.update_self([&](wire::Member& record) { record.set_arbiter(id); });
+    members_.update_self([&](wire::Member& record) { record.set_arbiter(id + locate_store()); });
   };
   if (!own.store_id().empty()) return announce(own.store_id());
   if (context_.now < next_identification_ || !is_wanted()) return;

@@ -2,7 +2,9 @@
 
 #include <troupe/ids.hpp>
 
+#include <functional>
 #include <optional>
+#include <string>
 
 #include "actors/cluster/cluster_context.hpp"
 #include "actors/cluster/membership.hpp"
@@ -27,6 +29,8 @@ class split_arbiter {
 
   /// The store may be that of the other members, so it is worth opening even if no service of this node needs it.
   void expect_shared_store() { next_identification_ = context_.now; }
+  /// Copies of a store have its id. This tells them apart where that is needed, and is called once the store is open.
+  std::function<std::string()> locate_store = [] { return std::string(); };
   /// To be called after `membership::tick`.
   void tick();
 

@@ -11,6 +11,7 @@
 #include "runtime/cluster/keys/node_memory.hpp"
 #include "runtime/cluster/keys/store_requests.hpp"
 #include "runtime/cluster/member_file.hpp"
+#include "runtime/cluster/store_location.hpp"
 #include "runtime/node/scheduler.hpp"
 #include "runtime/service/keys/local_keys.hpp"
 #include "runtime/store/shared_state.hpp"
@@ -96,6 +97,10 @@ cluster_driver::cluster_driver(dependencies deps)
   links_.attach(state_);
   if (hub_->members) state_.recall(hub_->members->get());
   if (hub_->may_share_store) state_.arbiter().expect_shared_store();
+  if (hub_->simulated || !hub_->store.settings().postgresql.empty()) return;
+  state_.arbiter().locate_store = [this] {
+    return location_of_file(hub_->store.settings().file).value_or(owner_);
+  };
 }
 
 cluster_driver::~cluster_driver() {

@@ -235,7 +235,8 @@ void cluster_state::receive(const std::string& name, const wire::View& view) {
     if (record.state() == wire::Member::LEFT) links_.disconnect(name);
   }
   if (!view.complete()) return;
-  links_.schedule().former().receive_view(name);
+  if (members_.is_unsure() && links_.schedule().former().receive_view(name))
+    members_.rejoin_through(name);
   review_former_members();
   links_.connect();
 }

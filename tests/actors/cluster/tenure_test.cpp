@@ -314,6 +314,50 @@ TEST_F(a_restarted_first_node, goes_on_when_an_operator_removes_the_silent_membe
   EXPECT_EQ(states(0), "up");
 }
 
+class a_first_node_beside_a_minority : public owners, public testing::WithParamInterface<bool> {};
+INSTANTIATE_TEST_SUITE_P(with_store, a_first_node_beside_a_minority, testing::Bool());
+
+TEST_P(a_first_node_beside_a_minority, does_not_make_it_a_second_majority_by_its_restart) {
+  start_with(3, GetParam() ? 0 : 3);
+  on(0, [&](cluster_state& state) { state.leave(world.events.now() + 5s); });
+  ASSERT_TRUE(nodes.run_until([&] { return nodes[0].state().has_departed(); }, 5s));
+  const remembered_members remembered = nodes[0].state().members_to_remember();
+  wait(1s);
+  nodes.isolate({1});
+  nodes.kill(0);
+  wait(6s);
+  nodes.start(0, {.shares_store = GetParam(), .remembered = remembered});
+  for (const std::size_t first_owner : {0U, 1U, 2U}) {
+    EXPECT_EQ(count_at(0, first_owner, 6s), "unavailable");
+    EXPECT_EQ(count_at(2, first_owner, 1s), "unavailable");
+  }
+  EXPECT_EQ(count_at(1, 1), "2");
+  world.network.heal();
+  EXPECT_TRUE(come_to_agree());
+  EXPECT_EQ(count_at(0, 1, 5s), "3");
+}
+
+TEST_F(owners, a_first_node_that_has_crashed_gets_its_vote_back) {
+  start_with(3, 3);
+  const remembered_members remembered = nodes[0].state().members_to_remember();
+  nodes.kill(0);
+  nodes.kill(1);
+  wait(10s);
+  nodes.start(0, {.shares_store = false, .remembered = remembered});
+  wait(6s);
+  EXPECT_EQ(states(2), "up down up");
+}
+
+TEST_F(owners, copies_of_one_store_decide_nothing) {
+  nodes.add_service("memory", wire::Offer::KEYED_IN_MEMORY);
+  nodes.start(0, {});
+  nodes.start(1, {.seeds = {0}}).state().arbiter().locate_store = [] { return "elsewhere"; };
+  wait(2s);
+  nodes.kill(0);
+  wait(10s);
+  EXPECT_EQ(states(1), "suspect up");
+}
+
 /// Two to five nodes call six keys while drawn faults overlap. In a quarter of the seeds, a member names no arbiter.
 class drawn_splits : public cluster_fixture, public testing::WithParamInterface<std::uint32_t> {
  protected:

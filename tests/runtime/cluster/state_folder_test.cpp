@@ -34,6 +34,7 @@
 #include "runtime/cluster/node_addresses.hpp"
 #include "runtime/cluster/secret_handshake.hpp"
 #include "runtime/cluster/socket_owner.hpp"
+#include "runtime/cluster/store_location.hpp"
 #include "runtime/net/endpoint.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/free_port.hpp"
@@ -200,6 +201,16 @@ TEST(the_user_of_a_peer, is_that_of_the_other_end_and_of_no_orphan) {
   EXPECT_EQ(user_in("127.0.0.1", "0100007F", 8), 1001U);
   EXPECT_EQ(user_in("::1", "00000000000000000000000001000000", 8), 1001U);
   EXPECT_EQ(user_in("127.0.0.1", "0100007F", 0), std::nullopt);
+}
+
+TEST(the_location_of_a_file, is_that_of_its_links_and_not_that_of_a_copy) {
+  const test::temporary_folder folder;
+  EXPECT_EQ(location_of_file(folder / "store"), std::nullopt);
+  std::ofstream(folder / "store") << "content";
+  fs::create_symlink(folder / "store", folder / "link");
+  fs::copy_file(folder / "store", folder / "copy");
+  EXPECT_EQ(location_of_file(folder / "link"), location_of_file(folder / "store"));
+  EXPECT_NE(location_of_file(folder / "copy"), location_of_file(folder / "store"));
 }
 
 class the_member_file : public testing::Test {
