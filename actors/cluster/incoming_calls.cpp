@@ -49,7 +49,7 @@ void incoming_calls::offer(wire::Offer added, const key_limits& limits) {
   if (is_keyed(added)) {
     keyed_service& keys = keyed_.try_emplace(name, parts_, name, slots_, absences_).first->second;
     keys.stored.configure(limits);
-    keys.in_memory.set_memory(parts_.context.services.memory_of(name), limits.max_timers > 0);
+    keys.in_memory.set_memory(parts_.context.services.memory_of(name));
   }
   if (is_singleton) singletons_.try_emplace(name, parts_, name);
   parts_.members.update_self([&](wire::Member& record) { *record.add_offers() = added; });
@@ -221,10 +221,8 @@ void incoming_calls::forget_work(const work_filter& is_chosen, std::function<voi
                        done = std::move(done)] {
     if (--*open == 0) done();
   };
-  for (auto& [name, keys] : keyed_) {
-    keys.stored.forget_work(is_chosen);
+  for (auto& [name, keys] : keyed_)
     is_stored(name) ? finish() : keys.in_memory.forget_work(is_chosen, finish);
-  }
   finish();
 }
 

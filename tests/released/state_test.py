@@ -93,7 +93,8 @@ class Stores(WithState):
         self.troupe("store", "check", *self.config)
         self.assertIn("intact", self.troupe("audit", "verify", *self.config).stdout)
         with webhook(self.folder / "hook-url", 200) as notifications:
-            with Node(self.programs, "hall", *self.config, "--set", "detection.netflow=0") as node:
+            with Node(self.programs, "hall", *self.config, "--set", "detection.netflow=0",
+                      "--set", "retraining.key_file=retraining.key") as node:
                 for path, response in expected["responses"].items():
                     self.assert_kept(node.get(path), response)
                 self.assertRegex(self.troupe("models", "verify", "--node", node.url).stdout, r"(?s)ddos.*forest")
@@ -129,6 +130,9 @@ class Stores(WithState):
         self.assertNotIn("fitted anew", node.request("GET", "/health")[2])
 
     def check_training_example(self, node):
+        """The store trusts a key, so the job needs one too."""
+        self.troupe("models", "keygen", "retraining")
+        self.troupe("models", "trust", "retraining.pub", "--node", node.url)
         output = " ".join(self.troupe("jobs", "run", "retraining", "--node", node.url).stdout.split())
         self.assertIn("taught 1", output)
         version = re.search(r"configured\+feedback\.\w+", output)[0]

@@ -22,7 +22,7 @@ fs::path real_path_of(const fs::path& path) {
 }
 
 bool is_for_people(const fs::path& name) {
-  return name.extension() == ".md" || name.stem() == "README" || name.stem() == "LICENSE" ||
+  return name.stem() == "README" || name.stem() == "LICENSE" ||
          name.filename() == "requirements.txt" || name.filename() == "pyproject.toml";
 }
 
@@ -151,7 +151,9 @@ file_sets::version_contents lacking_files(const declaration& declared, const cod
   const project_files project(declared, own_of_node);
   for (const fs::path& file : project.files()) {
     const std::vector<fs::path> names = project.names_of(file);
-    if (std::ranges::none_of(names, is_there)) lacking.add(names.front(), earlier.is_first);
+    // A project has many documents. One that was deployed may well be a prompt.
+    if (std::ranges::none_of(names, is_there))
+      lacking.add(names.front(), earlier.is_first && file.extension() != ".md");
   }
   for (const auto& [name, file] : earlier.code_files.files) {
     if (!is_there(name) && !code.listing.files.contains(name)) lacking.add(name, true);

@@ -371,7 +371,7 @@ TEST_F(calls, an_overloaded_service_is_tried_once_on_each_member_until_the_budge
   };
   EXPECT_EQ(call(0, "once"), "overloaded");
   EXPECT_EQ(call(0, "echo"), "overloaded");
-  EXPECT_EQ(executions, 1 + 3);
+  EXPECT_EQ(executions, 3 + 3) << "a call that has not run goes on for every service";
   EXPECT_EQ(spread(300)["overloaded"], 300);
   EXPECT_EQ(executions, 302 + 200);
 }
@@ -414,6 +414,7 @@ TEST_F(calls, a_receiver_limits_the_retries_of_all_its_callers_together) {
   for (std::size_t index = 0; index <= 200; ++index) {
     auto request = request_for("once", key);
     request.call.set_extra_attempt(true);
+    request.call.set_target("node-1");
     EXPECT_EQ(call(index % 3, request), index < 200 ? "node-1" : "overloaded");
   }
 }

@@ -205,12 +205,12 @@ class Versions(unittest.TestCase):
         self.assertEqual(list(self.home.glob("code/model/4.0/own.db*")), [])
 
     def test_deploy_names_the_files_and_modules_that_a_version_loses_although_no_code_names_them(self):
-        self.write({"weights.threshold": "", "deep/table": "", "tools/util.py": "", "README.md": "", "beside.py": ""})
+        self.write({"weights.threshold": "", "far/table": "", "tools/util.py": "", "README.md": "", "beside.py": ""})
         self.serve("--set", f"store.file={self.home}/own.db", "--set", "log.file=.log")
         later = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (later / "weights").write_text("2")
         self.assertRegex(self.deploy(later, "2.0"),
-                         r"lacks: tools/util.py\s+loses: loads, log, weights.threshold, deep/table\n")
+                         r"lacks: tools/util.py\s+loses: log, weights.threshold, far/table\n")
         with urllib.request.urlopen(f"{self.url}/v1/rollouts", timeout=30) as page:
             self.assertRegex(page.read().decode(), '"lacks": ?"tools/util.py",\\s*"loses": ?"files whose names an operator')
         self.write({"third/model.py": CODE, "third/extra": ""})
@@ -395,9 +395,9 @@ class Versions(unittest.TestCase):
     def test_by_default_a_request_in_json_has_at_most_a_mebi_of_values(self):
         self.write({"model.py": "def Model(request, model): return len(request)"})
         self.serve()
-        self.assertEqual(self.call([0] * (2 ** 20 - 1)), 2 ** 20 - 1)
+        self.assertEqual(self.call([0] * 2 ** 20), 2 ** 20)
         with self.assertRaises(urllib.error.HTTPError) as failure:
-            self.call([0] * 2 ** 20)
+            self.call([0] * (2 ** 20 + 1))
         self.assertEqual(failure.exception.code, 413)
 
     def test_the_start_names_the_version_that_answers_and_litter_changes_nothing(self):

@@ -29,10 +29,10 @@ using isolation::child_watch;
 
 TEST_F(worker_process,
        a_request_that_ends_two_processes_is_poisoned_and_those_beside_it_are_answered) {
-  const text_service shop = add_shop("shop");
+  const text_service shop = add_shop("shop", {.idempotent = true});
   for (const auto& [order, cause] : {std::pair{"segfault", "died of SIGSEGV"},
                                      {"exit", "exited with status 7"},
-                                     {"throw", "failed: no tea left"}}) {
+                                     {"throw", "failed: [only for operators] no tea left"}}) {
     std::array responses{send(shop, "before"), send(shop, order), send(shop, "after")};
     EXPECT_EQ(responses[0].get(), "before");
     const std::string failure = responses[1].get();
@@ -139,7 +139,7 @@ TEST_F(worker_process, a_process_has_no_socket_but_its_own) {
 }
 
 TEST_F(worker_process, a_crash_in_a_batch_poisons_only_its_request) {
-  const text_service batches = add_shop("batches", {.batch = {.max_size = 8}});
+  const text_service batches = add_shop("batches", {.idempotent = true, .batch = {.max_size = 8}});
   std::vector<std::future<std::string>> responses;
   responses.reserve(9);
   for (int number = 0; number < 9; ++number)
@@ -155,8 +155,8 @@ TEST_F(worker_process, workers_keep_their_code_when_the_executable_is_replaced) 
   const temporary_folder folder;
   const std::string path = folder / "shop";
   std::filesystem::copy_file(shop_program(), path);
-  const auto shop =
-      add_process<std::string, std::string>(node_, "shop", {path}, {.isolation = {.spares = 0}});
+  const auto shop = add_process<std::string, std::string>(
+      node_, "shop", {path}, {.idempotent = true, .isolation = {.spares = 0}});
   std::filesystem::remove(path);
   std::filesystem::copy_file("/bin/false", path);
   EXPECT_EQ(inject_process_fault(
@@ -213,7 +213,7 @@ TEST_F(worker_process, callers_learn_that_each_start_fails_and_the_service_recov
   const std::string marker = folder / "broken";
   const auto bad = add_process<std::string, std::string>(
       node_, "bad", bad_child("", marker),
-      {.breaker = {.enabled = false}, .isolation = {.spares = 0}});
+      {.breaker = {.enabled = false}, .idempotent = true, .isolation = {.spares = 0}});
   std::ofstream(marker).put('x');
   const std::string failure = shown(bad.call("garbage", 1min));
   EXPECT_TRUE(failure.starts_with("unavailable") && !has_part(failure, "no_such_module"))
