@@ -94,6 +94,8 @@ class inlet_queue {
     buffer.dropped = std::exchange(dropped_, 0);
     is_closed_ = is_closed_ || (is_draining_ && !awaits_feeder());
     buffer.has_ended = is_closed_ && waiting_.empty();
+    // The worker delays the stop for what it has taken, unless that is held.
+    if (is_draining_ && !is_closed_ && waiting_.empty()) stop_delay_ = nullptr;
   }
 
   void acknowledge(std::span<const item_origin> items) {

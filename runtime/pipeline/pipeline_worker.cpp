@@ -184,8 +184,9 @@ void pipeline_worker::take_turn() {
   has_news_ = has_news_ || flow_.under_way() > 0;
   if (has_news_ && now >= next_report_) publish(now);
   set_timer(now);
+  const bool has_only_held_items = phase_ == phase::emptying_source && flow_.is_held_up();
   inbox_->end_turn(flow_.has_finished() || (source_has_more_ && flow_.credit() > 0),
-                   flow_.under_way() > 0);
+                   flow_.under_way() > 0 && !has_only_held_items);
 }
 
 // Held items can use up the credit, so that the source never reaches its end.

@@ -163,7 +163,8 @@ error any_topic::publish_encoded(std::string event) const {
 
 std::function<bool()> any_topic::drain_check() const {
   if (!services_) return [] { return false; };
-  return [parts = services_->parts] { return parts->has_events() && parts->is_stopping(); };
+  // An accepted request may publish until the stop ends.
+  return [parts = services_->parts] { return parts->is_stopping(); };
 }
 
 void any_topic::add_subscription(const std::string& name, const subscription_options& settings,

@@ -85,11 +85,7 @@ void topic_parts::call(const topic_service& target, wire::TopicRequest request, 
 
 std::shared_ptr<const void> topic_parts::hold_events() const {
   open_in_node_->add();
-  ++*holds_;
-  return {holds_.get(), [open = open_in_node_, holds = holds_](const void* /*holds*/) {
-            --*holds;
-            open->remove();
-          }};
+  return {open_in_node_.get(), [open = open_in_node_](const void* /*count*/) { open->remove(); }};
 }
 
 bool topic_parts::is_stopping() const {

@@ -50,7 +50,6 @@ class topic_parts {
 
   /// Events are in this node while a result lives, so its stop waits.
   [[nodiscard]] std::shared_ptr<const void> hold_events() const;
-  [[nodiscard]] bool has_events() const noexcept { return *holds_ > 0; }
   [[nodiscard]] bool is_stopping() const;
 
   void count_published() const;
@@ -66,8 +65,6 @@ class topic_parts {
 
  private:
   const std::shared_ptr<detail::open_request_count> open_in_node_;
-  const std::shared_ptr<std::atomic<std::size_t>> holds_ =
-      std::make_shared<std::atomic<std::size_t>>(0);
   const std::shared_ptr<metric_registry> metrics_;
   prometheus::Counter& published_;
   prometheus::Counter& delivered_;

@@ -72,7 +72,7 @@ class any_topic {
   [[nodiscard]] error publish_encoded(const key_context& key, std::string event) const;
   void add_subscription(const std::string& name, const subscription_options& settings,
                         const receiver& receive) const;
-  /// Its result says whether the node stops and still has events of this topic.
+  /// Its result says whether the node stops, so that an inlet has to stay open for the events of accepted work.
   [[nodiscard]] std::function<bool()> drain_check() const;
 
  private:

@@ -158,6 +158,32 @@ TEST_F(a_graceful_stop, takes_an_event_from_an_accepted_request_and_rejects_othe
   EXPECT_EQ(late.code, errc::stopping);
 }
 
+TEST_F(a_graceful_stop, keeps_an_inlet_open_for_the_events_of_accepted_requests_and_no_longer) {
+  service<note, success> author;
+  start_with([&](group& node, cluster_handle& members) {
+    const pipeline_inlet<note> inlet(10);
+    const auto take = [this](const note& event) {
+      if (event.text == "100") return error{errc::bad_input, "it is held"};
+      ++handled_;
+      return error{};
+    };
+    add_pipeline(node, "copying", inlet.source(), pipeline_stages<note>(),
+                 sink_function<note>(take));
+    news_.emplace(members, "news").subscribe("piped", inlet);
+    author =
+        node.add_function("author", [this](note event, call_context& context) -> task<success> {
+          co_await context.sleep(std::stoi(event.text) * 1ms);
+          EXPECT_FALSE(news_->publish(event));
+          co_return success{};
+        });
+  });
+  const auto give_work = [&] {
+    for (const char* delay : {"50", "100", "3000"}) EXPECT_FALSE(author.send({delay}));
+  };
+  stop_after(give_work, [this] { EXPECT_LT(length_, 5s); });
+  EXPECT_EQ(handled_, 2);
+}
+
 TEST_F(a_graceful_stop, does_not_wait_for_items_that_nothing_will_take) {
   const pipeline_inlet<int> held(10);
   const pipeline_inlet<int> removed(10);
