@@ -43,6 +43,15 @@ error check_saved_response(const keyed_response* keyed, const key_request& reque
   return remote != nullptr ? remote->take_response(keyed->response) : error();
 }
 
+// Another node may have the key by now, so no change is confirmed. One that has released its key has none to confirm.
+error check_late_response(const key_request& request) {
+  if (!request.is_call() || request.is_stored || request.is_released ||
+      request.origin.source == call_origin::kind::send)
+    return {};
+  return {errc::unavailable,
+          "the node is no longer sure that it owns the key, so it has undone the change"};
+}
+
 // A repetition, a version that the caller has named and the error of another service say nothing about this node.
 void report_failed_attempt(const key_request& request, const error& problem, key_cluster* cluster) {
   if (cluster != nullptr && !request.origin.is_repeated &&
@@ -486,9 +495,10 @@ bool key_requests::give_back_saved_key(key_request& request, any_result& respons
   key_cluster* const cluster = keys_.setup().cluster.get();
   const keyed_response* const keyed = response ? envelope_of<keyed_response>(*response) : nullptr;
   error problem = response ? check_saved_response(keyed, request, cluster) : response.error();
+  if (problem) report_failed_attempt(request, problem, cluster);
+  if (!problem && !keys_.gate().is_open_at(now)) problem = check_late_response(request);
   // NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): null is a problem
   key_state* const state = !problem && keyed->state.bytes ? &keyed->state : nullptr;
-  if (problem) report_failed_attempt(request, problem, cluster);
   bool comes_again = request.is_timer;
   if (request.is_stored) {
     end_stored_turn(request, problem, state, now);
