@@ -1,6 +1,7 @@
 #include "runtime/modules/kafka/topic_reader.hpp"
 
 #include <fmt/core.h>
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/sha256.hpp>
 #include <troupe/support/text.hpp>
 
@@ -265,7 +266,7 @@ error rejection_by(const std::function<void()>& convert) try {
   convert();
   return {};
 } catch (const std::exception& problem) {
-  return {errc::bad_input, problem.what()};
+  return {errc::bad_input, as_private(problem.what())};
 } catch (...) {
   return {errc::bad_input, "an exception of an unknown type"};
 }
