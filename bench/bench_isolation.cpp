@@ -109,11 +109,14 @@ int main() try {
   troupe::service_options once{.breaker = {.enabled = false}, .isolated = true};
   const echo_service inside = node.add<echo>("inside");
   const echo_service isolated = node.add<echo>("isolated", {.isolated = true});
+  const echo_service idempotent =
+      node.add<echo>("idempotent", {.idempotent = true, .isolated = true});
   const echo_service with_spare = node.add<echo>("with-spare", once);
   once.isolation.spares = 0;
   const echo_service without_spare = node.add<echo>("without-spare", once);
   print_costs("in the node", inside);
   print_costs("isolated", isolated);
+  print_costs("isolated, idempotent", idempotent);
   print_recovery("one spare", with_spare);
   print_recovery("no spare", without_spare);
 } catch (const std::exception& failure) {

@@ -35,15 +35,14 @@ outcome run(std::uint64_t seed) {
     troupe::options settings;
     settings.log.level = "off";
     troupe::node running(settings);
-    const auto service =
-        running.add_function("fragile",
-                             [](const std::uint32_t& number, troupe::call_context& context) {
-                               const bool crashes = context.random().chance(0.01);
-                               if (crashes || number % poisonous_every == 0)
-                                 throw std::runtime_error("crash");
-                               return number;
-                             },
-                             {.workers = 4, .restarts = {.max_restarts = 1'000'000}});
+    const auto service = running.add_function(
+        "fragile",
+        [](const std::uint32_t& number, troupe::call_context& context) {
+          const bool crashes = context.random().chance(0.01);
+          if (crashes || number % poisonous_every == 0) throw std::runtime_error("crash");
+          return number;
+        },
+        {.workers = 4, .idempotent = true, .restarts = {.max_restarts = 1'000'000}});
     std::thread stopper;
     for (std::uint32_t i = 0; i < requests; ++i) {
       while (open > 1000) std::this_thread::yield();

@@ -10,7 +10,7 @@ node:
   scheduler_threads: 1
   # messages that an actor may handle before it yields its thread
   max_throughput: 5
-  # how long a stop waits for running requests; if unset, calls of services have up to 25s
+  # how long a stop waits for all kinds of accepted work
   drain_time: 25s
   # how long the actors may take to end; those that still run are then left behind
   stop_time: 10s

@@ -24,7 +24,7 @@ struct pricing {
 using pricing_service = troupe::service<order, double>;
 
 pricing_service add_pricing(troupe::group& parent) {
-  return parent.add<pricing>("pricing", {.workers = 3});
+  return parent.add<pricing>("pricing", {.workers = 3, .idempotent = true});
 }
 
 /// Returns the number of requests with this outcome.

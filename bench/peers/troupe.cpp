@@ -81,9 +81,10 @@ template <class MakeClient>
     measure(host, plan, [&](const std::string& name) { return client{add_target(host, name)}; });
   }
   const service_restarts restarts{.max_restarts = 1'000'000, .period = std::chrono::seconds(1)};
-  const number_service target = plan.kind == workload::crash
-                                    ? host.add<crashing_server>("server", {.restarts = restarts})
-                                    : host.add<server>("server");
+  const number_service target =
+      plan.kind == workload::crash
+          ? host.add<crashing_server>("server", {.idempotent = true, .restarts = restarts})
+          : host.add<server>("server");
   measure(host, plan, [&](const std::string&) { return client{target}; });
 }
 

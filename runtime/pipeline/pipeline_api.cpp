@@ -37,6 +37,10 @@ std::shared_ptr<running_pipeline> start_pipeline(group& parent, pipeline_definit
   return state;
 }
 
+void use_letter_store(group& services, const std::shared_ptr<const letter_store>& letters) {
+  *services.implementation()->environment().host->parts().letters = letters;
+}
+
 std::shared_ptr<service_client> cluster_client_by_routing_key(const service_client* client) {
   return client != nullptr ? client->by_routing_key() : nullptr;
 }

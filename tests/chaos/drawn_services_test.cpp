@@ -96,7 +96,8 @@ class drawn_service {
 
   service_options draw_options() {
     service_options out{.workers = random_.chance(0.5) ? 1U : 3U,
-                        .blocking = place_ == place::blocking};
+                        .blocking = place_ == place::blocking,
+                        .idempotent = true};
     if (random_.chance(0.25)) out.rate_limit.total = 1000;
     if (random_.chance(0.25)) out.bulkhead = {.concurrent = 2, .waiting = 100};
     if (random_.chance(0.25)) out.cache.time_to_live = 1s;

@@ -55,6 +55,27 @@ cluster_simulation::installer notebooks(key_recovery recovery) {
   };
 }
 
+TEST(a_key_of_a_minority, confirms_nothing_from_its_mailbox_after_its_tenure) {
+  simulation world;
+  const cluster_simulation cluster(world, 3, notebooks(key_recovery::empty));
+  world.inject("partition", "how: alone, from: 2s, lasts: 20s");
+  std::map<std::string, int> outcomes;  // on the node that is cut off, after 2.4 s
+  bool is_late = false;
+  world.at(4400ms, [&] { is_late = true; });
+  for (int call = 0; call < 3 * 6 * 6; ++call) {
+    world.at(1500ms, [&, node = "n" + std::to_string(1 + (call % 3)), key = call / 18] {
+      cluster.service<phrase, phrase>(node, "notes", node + std::to_string(key))
+          .call({"z"}, 15s, [&, node](const result<phrase>& response) {
+            if (is_late && cluster.handle(node).view().partitioned)
+              ++outcomes[response ? "confirmed" : "failed"];
+          });
+    });
+  }
+  std::ignore = world.run(20s);
+  EXPECT_EQ(outcomes["confirmed"], 0);
+  EXPECT_GT(outcomes["failed"], 0);
+}
+
 class a_simulated_key : public testing::TestWithParam<key_recovery> {
  protected:
   std::string ask(const std::string& text, const std::string& key = "k") {

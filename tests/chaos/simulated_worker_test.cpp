@@ -93,7 +93,7 @@ TEST_F(a_simulated_worker, with_its_own_thread_is_replaced_at_hang_time_after_th
 }
 
 TEST_F(a_simulated_worker, in_a_process_is_killed_after_max_run_time) {
-  add({.isolated = true, .isolation = {.max_run_time = 700ms}});
+  add({.idempotent = true, .isolated = true, .isolation = {.max_run_time = 700ms}});
   call_at(0s, 700);
   call_at(1s, 701);
   EXPECT_TRUE(play().starts_with("ok at 700, poisoned at 24")) << responses_;

@@ -17,6 +17,12 @@ void begun_requests::begin(const std::string& branch, const detail::service_job&
     begin_request(branch, *member);
 }
 
+void begun_requests::forget(const std::string& branch, const detail::service_job& job) {
+  service_record& service = services_[branch];
+  service.calls.erase({job.id.value, job.trace.low});
+  service.objects.erase(job.request);
+}
+
 // Items, timers and outboxes deliver at least once, and an entity may put a message aside to handle it later.
 void begun_requests::begin_request(const std::string& branch, const detail::service_job& job) {
   using kind = detail::call_origin::kind;
@@ -24,9 +30,11 @@ void begun_requests::begin_request(const std::string& branch, const detail::serv
   if (is_background || detail::envelope_of<detail::key_envelope>(job.request) != nullptr) return;
   service_record& service = services_[branch];
   const call_id call{job.id.value, job.trace.low};
-  const bool is_repeated = !job.origin.is_nested && new_calls_.contains(call)
-                               ? !service.calls.insert(call).second
-                               : has_begun_object(service, job);
+  const auto sharing = new_calls_.find(call);
+  const bool has_own_id = job.origin.source == kind::caller && !job.origin.is_nested &&
+                          sharing != new_calls_.end() && sharing->second == 1;
+  const bool is_repeated =
+      has_own_id ? !service.calls.insert(call).second : has_begun_object(service, job);
   if (!is_repeated) return;
   repetition& found = repetitions_[branch];
   if (++found.count == 1) found.example = job.id;

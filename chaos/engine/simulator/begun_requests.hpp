@@ -20,7 +20,7 @@ namespace troupe::chaos {
 /// that are not idempotent, and uses nothing that the runtime notes about its own attempts.
 ///
 /// Within a node, all attempts share one object. Between nodes they share only the request id, which tells two calls
-/// apart if it was made for that very call. So a nested call or that of a route counts on each node by itself.
+/// apart if it was made for that very call. So a send, a nested call or that of a route counts on each node by itself.
 class begun_requests {
  public:
   struct repetition {
@@ -28,12 +28,12 @@ class begun_requests {
     request_id example;
   };
 
-  /// A call without an id has got this one.
-  void note_new_call(request_id id, const trace_id& trace) {
-    new_calls_.emplace(id.value, trace.low);
-  }
+  /// A call without an id has got this one. A simulated node has several sources of ids with one seed, so two calls may.
+  void note_new_call(request_id id, const trace_id& trace) { ++new_calls_[{id.value, trace.low}]; }
   /// A handler of the service at `branch` begins the job, which may be a batch.
   void begin(const std::string& branch, const detail::service_job& job);
+  /// Takes back the `begin` of a single request.
+  void forget(const std::string& branch, const detail::service_job& job);
 
   /// By the branch of the service.
   [[nodiscard]] const std::map<std::string, repetition>& repetitions() const noexcept {
@@ -53,7 +53,7 @@ class begun_requests {
   [[nodiscard]] static bool has_begun_object(service_record& service,
                                              const detail::service_job& job);
 
-  std::set<call_id> new_calls_;
+  std::map<call_id, std::uint32_t> new_calls_;  // how many have got each id
   std::map<std::string, service_record> services_;
   std::map<std::string, repetition> repetitions_;
 };

@@ -40,6 +40,9 @@ class simulated_worker final : public detail::worker_seam,
         limits_(limits) {}
 
   [[nodiscard]] error before_handler(const detail::service_job& job, time_point now) override;
+  void note_declined(const detail::service_job& job) override {
+    clock_.begun().forget(branch_, job);
+  }
   void after_handler() override;
   [[nodiscard]] bool owes_time() const override { return clock_.is_held(actor_.id()); }
 

@@ -55,7 +55,7 @@ struct service_definition {
   std::function<void()> on_hang = {};  // is called on any thread when a worker is told to stop
   bool inherits_options = false;  // Its options, but for `version`, were written for other workers.
   bool takes_batches = false;     // Its workers have `any_worker::handle_batch`.
-  bool may_know_caller = true;    // False if its handler gets no context, and so no attributes.
+  bool may_know_caller = true;    // by a context, or by the calls that it awaits
   std::shared_ptr<const held_command> command = {};  // of its processes, see <troupe/process.hpp>
   std::shared_ptr<const key_setup> keys = {};        // of a keyed service
   bool is_bare = false;                              // see `bare_worker`
@@ -77,17 +77,17 @@ template <class Make>
 [[nodiscard]] service_definition define_service(const std::string& name, Make make_worker,
                                                 const service_options& options) {
   using worker = std::invoke_result_t<Make&, worker_context&>;
-  return {
-      .name = name,
-      .options = options,
-      .make_worker = [make = std::move(make_worker)](
-                         worker_context& context) mutable -> std::unique_ptr<any_worker> {
-        return std::make_unique<typed_worker<worker>>(make, context);
-      },
-      .work_id = &work_id_of<worker>,
-      .codecs = codecs_of<service_of<worker>>(),
-      .takes_batches = handler_of<worker>::takes_batches,
-      .may_know_caller = handler_of<worker>::takes_context || handler_of<worker>::takes_batches};
+  return {.name = name,
+          .options = options,
+          .make_worker = [make = std::move(make_worker)](
+                             worker_context& context) mutable -> std::unique_ptr<any_worker> {
+            return std::make_unique<typed_worker<worker>>(make, context);
+          },
+          .work_id = &work_id_of<worker>,
+          .codecs = codecs_of<service_of<worker>>(),
+          .takes_batches = handler_of<worker>::takes_batches,
+          .may_know_caller = handler_of<worker>::takes_context ||
+                             handler_of<worker>::takes_batches || handler_of<worker>::is_coroutine};
 }
 
 /// A single worker that is itself a member of its group, as that of a keeper or a pipeline is. Its requests are

@@ -156,15 +156,13 @@ void ask_members(const module_context& node, const past_message& query, std::str
 
 void offer_past(group& anomalies, past_reader read) {
   const std::string_view path = past_service;
-  anomalies.add_function(std::string(path.substr(path.find('/') + 1)),
-                         [read = std::move(read)](const past_message& query) {
-                           return past_message{read(query.text)};
-                         },
-                         {.blocking = true,
-                          .waiting_limit = 16,
-                          .breaker = {.enabled = false},
-                          .idempotent = true,
-                          .thread = worker_thread::borrowed});
+  const auto answer = [read = std::move(read)](const past_message& query) {
+    return past_message{read(query.text)};
+  };
+  // As a service with metrics, it would be among those whose past it tells.
+  anomalies.add_service(detail::bare_worker(
+      std::string(path.substr(path.find('/') + 1)), [answer](worker_context&) { return answer; },
+      {.blocking = true, .waiting_limit = 16, .thread = worker_thread::borrowed}));
 }
 
 http_route past_route(const module_context& node, past_reader read) {

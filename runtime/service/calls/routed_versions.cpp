@@ -53,8 +53,7 @@ result<version_route> routed_versions::route_of(const outgoing_request& request)
                       .attributes = attributes,
                       .routing_key = key != nullptr ? *key : attributes.routing_key,
                       .now = host_->now(),
-                      .is_item = request.origin.is_item() || request.is_item ||
-                                 attributes.accepts_changed_request});
+                      .is_item = request.origin.is_item() || request.is_item});
   if (route &&
       (!route->version || reachable_version::parts_of(*route->version).service != service_))
     route = error{errc::bad_config,

@@ -32,6 +32,7 @@ worker_screen::worker_screen(service_worker_actor::pointer self, const worker_de
           marks_, [this](const auto& kept) { return !responses_.open().deadline_of(kept.first); });
     marks_[context.open_request_key()] = *mark;
   }
+  if (seam_ && response && *response && !**response) seam_->note_declined(job);
   if (seam_) seam_->after_handler();
   return response;
 }

@@ -13,6 +13,8 @@ class worker_seam : public interface {
  public:
   /// An error is the response, and the handler does not run. An exception counts as one of the handler.
   [[nodiscard]] virtual error before_handler(const service_job& job, time_point now) = 0;
+  /// No handler has run after all, because the job has met a singleton without its lease.
+  virtual void note_declined(const service_job& /*job*/) {}
   /// May throw as well.
   virtual void after_handler() {}
   /// A simulated handler returns at once, and its time passes afterwards. Until then the worker gets no message.

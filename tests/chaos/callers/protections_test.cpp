@@ -67,8 +67,16 @@ class a_protected_service : public testing::TestWithParam<std::string> {
   void expect_to_outlast(const std::string& sickness) {
     world_.inject("sick_worker", sickness);
     load(0.6 * capacity, 5s);
-    expect_ejection_at(20s, true);
+    bool was_named = false;
+    const auto read_health = [&](const result<http_response>& page) {
+      was_named |= page && page->body.contains("ejected");
+    };
+    for (duration time = 500ms; time < 20s; time += 500ms)
+      world_.at(time, [&] { world_.request("a", {.path = "/health"}, read_health); });
+    expect_ejection_at(20s, false);
     const simulation_report report = run(30s);
+    EXPECT_TRUE(was_named);
+    EXPECT_EQ(report.restarts, 1U);
     const int successes = codes_.extract(errc::none).mapped();
     int failures = 0;
     for (const auto& [code, count] : codes_) failures += count;

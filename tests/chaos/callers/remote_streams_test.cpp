@@ -55,14 +55,16 @@ class a_remote_stream : public testing::Test {
       context.simulated_cost(100ms);
       return response_stream<stream_piece>(context);
     };
-    node.add_function("sends", [=, this](const stream_piece& /*request*/, call_context& context) {
-      return send_all(begin(context));
-    });
+    node.add_function("sends",
+                      [=, this](const stream_piece& /*request*/, call_context& context) {
+                        return send_all(begin(context));
+                      },
+                      {.idempotent = true});
     node.add_function("writes",
                       [=, this](const stream_piece& /*request*/, call_context& context) {
                         return write_all(begin(context));
                       },
-                      {.blocking = true});
+                      {.blocking = true, .idempotent = true});
   }
 
   void open(const std::string& name = "sends", const std::string& node = "front") {

@@ -49,7 +49,8 @@ int main(int count, char** arguments) {
     return milliseconds;
   };
   troupe::node node{troupe::options()};
-  const auto prices = node.add_function("pricing", work, {.workers = 4, .blocking = true});
+  const auto prices =
+      node.add_function("pricing", work, {.workers = 4, .blocking = true, .idempotent = true});
   node.add_route(troupe::service_route("prices", prices, max_time));
   while (true) ::pause();
 }

@@ -26,13 +26,8 @@ struct cell {
   [[nodiscard]] bool applies() const {
     return !row.is_local || !(column.name.ends_with("_node") || column.name == "drain");
   }
-  /// An exception ends the innocent requests of its batch too, and only a repetition can save them.
-  [[nodiscard]] bool needs_repetition() const {
-    return row.name == "batched" && column.name == "poison";
-  }
   [[nodiscard]] const char* verdict() const {
     if (!applies()) return "-";
-    if (needs_repetition()) return "if `idempotent`";
     return is_known_failure() ? "**no**" : "yes";
   }
   friend std::ostream& operator<<(std::ostream& out, const cell& shown) {
@@ -83,7 +78,7 @@ class a_cell : public testing::TestWithParam<cell> {};
 TEST_P(a_cell, holds_unless_it_is_a_known_failure) {
   const auto& [row, column] = GetParam();
   const char* const seed = std::getenv("TROUPE_SEED");
-  cell_run run(row, seed == nullptr ? 1 : std::stoull(seed), GetParam().needs_repetition());
+  cell_run run(row, seed == nullptr ? 1 : std::stoull(seed));
   if (column.add_trouble) column.add_trouble(run);
   const cell_outcome outcome = run.play(column.grace);
   std::cout << GetParam() << ": goodput " << outcome.goodput() << ", " << outcome.calls << " calls";

@@ -1,6 +1,6 @@
 #pragma once
 
-// The rows of the matrix: the same work as each kind of service, with default options but for `idempotent`.
+// The rows of the matrix: the same work as each kind of service, with default options.
 
 #include <troupe/actors.hpp>
 #include <troupe/cluster.hpp>
@@ -29,7 +29,6 @@ struct unsaved_worker;
 struct machine {
   bool is_broken = false;
   bool is_slow = false;
-  bool is_idempotent = false;  // what its services without keys say
   std::size_t troubled_calls = 0;
   keyed_service<unsaved_worker> local_keys;
 
@@ -127,8 +126,7 @@ struct service_kind {
 template <class Worker>
 [[nodiscard]] service_kind::installer stateless(service_options settings = {}) {
   settings.workers = workers;
-  return [settings](group& node, cluster_handle& /*cluster*/, machine& host) mutable {
-    settings.idempotent = host.is_idempotent;
+  return [settings](group& node, cluster_handle& /*cluster*/, machine& host) {
     node.add_workers(service_name, [&host](worker_context&) { return Worker{&host}; }, settings);
   };
 }
@@ -150,7 +148,7 @@ inline void install_local_keys(group& node, cluster_handle& /*cluster*/, machine
 // The first node that offers it gets the lease. That must be n2, which the situations trouble.
 inline void install_singleton(group& /*node*/, cluster_handle& cluster, machine& host) {
   if (cluster.view().self == "n1") return;
-  cluster.add_singleton<plain_worker>(service_name, {.idempotent = host.is_idempotent},
+  cluster.add_singleton<plain_worker>(service_name, {},
                                       [&host](const auto&) { return plain_worker{&host}; });
 }
 

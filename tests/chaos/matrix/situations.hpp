@@ -36,17 +36,14 @@ struct cell_outcome {
 /// A cluster with one kind of service and its innocent callers. A situation adds its trouble before `play`.
 class cell_run {
  public:
-  cell_run(const service_kind& kind, std::uint64_t seed, bool is_idempotent)
+  cell_run(const service_kind& kind, std::uint64_t seed)
       : kind_(kind),
         random_(seed),
         world_({.seed = seed, .records_traces = false}),
-        cluster_(world_, kind.is_remote ? 4 : 3,
-                 [this, is_idempotent](group& node, cluster_handle& cluster) {
-                   const std::string name = cluster.view().self;
-                   if (name == "n4") return;
-                   machines_[name].is_idempotent = is_idempotent;
-                   kind_.install(node, cluster, machines_[name]);
-                 }) {
+        cluster_(world_, kind.is_remote ? 4 : 3, [this](group& node, cluster_handle& cluster) {
+          const std::string name = cluster.view().self;
+          if (name != "n4") kind_.install(node, cluster, machines_[name]);
+        }) {
     if (kind.is_remote) caller_nodes_ = {"n4"};
     add_load(innocent, usual_load, 0s);
   }

@@ -281,6 +281,8 @@ constexpr auto past_failures = std::to_array<past_failure>({
     {"first_save_follows_read", 291135, draw_program},
     {"failover_refuses_an_exception", 403342, draw_program},
     {"failover_counts_anew", 410389, draw_program},
+    {"declined_call_counts_as_begun", 412091, draw_program},
+    {"sends_share_an_id", 412128, draw_program},
     {"burst_passes_gate", 72477, draw_program},
     {"probes_cost_calls", 70850},
     {"waves_open_gate", 71963},

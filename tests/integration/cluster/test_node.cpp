@@ -64,7 +64,8 @@ class careless_writer {
 };
 
 void add_services(troupe::cluster_node& node, const std::string& name) {
-  node.add_function("stateless", [](const number& request) { return request; });
+  node.add_function("stateless", [](const number& request) { return request; },
+                    {.idempotent = true});
   node.add_function(concat({"reverse-", name}), [](bytes request) {
     std::ranges::reverse(*request.mutable_value());
     return request;

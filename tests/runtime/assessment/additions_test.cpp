@@ -211,7 +211,7 @@ TEST_F(simulated_additions, a_crash_becomes_the_reason_and_a_new_worker_takes_th
         done(result_addition{R"({"mended":true})"});
       }});
   for (int crash = 0; crash < 3; ++crash)
-    EXPECT_PRED_FORMAT2(testing::IsSubstring, "broken step", ask("assess"));
+    EXPECT_PRED_FORMAT2(testing::IsSubstring, "[hidden]", ask("assess"));
   EXPECT_PRED_FORMAT2(testing::IsSubstring, "mended", ask("assess"));
   EXPECT_PRED_FORMAT2(testing::IsSubstring, "The flow is Modbus", ask("explain"));
 }

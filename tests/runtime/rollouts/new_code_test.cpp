@@ -46,7 +46,8 @@ class a_node_with_code_folders : public testing::Test {
     settings.of<rollout_settings>().code_folders = {code_};
     node_.emplace(settings, std::vector{rollouts_module(), store_module()});
     prices_ = node_->add_function("pricing", [](const item_count& items) { return items; },
-                                  {.shadow = safe_to_shadow<item_count, item_count>(),
+                                  {.idempotent = true,
+                                   .shadow = safe_to_shadow<item_count, item_count>(),
                                    .warm_up = warm_up_by<item_count>({items_of(0)})});
   }
 

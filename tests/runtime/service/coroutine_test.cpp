@@ -207,10 +207,12 @@ TEST_F(a_coroutine, that_throws_after_a_wait_is_blamed_and_the_others_go_on) {
     if (*co_await marked_call(value) == 0) throw std::runtime_error("zero");
     co_return value;
   };
-  const auto outer = add([&](const int& value) -> task<int> {
-    const auto [only] = co_await when_all(checked(value));
-    co_return only;
-  });
+  const auto outer = add(
+      [&](const int& value) -> task<int> {
+        const auto [only] = co_await when_all(checked(value));
+        co_return only;
+      },
+      {.idempotent = true});
   const auto guilty = send(outer, 1);
   const auto innocent = send(outer, 2);
   respond(0, 0);

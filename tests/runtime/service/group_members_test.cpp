@@ -138,7 +138,7 @@ TEST_F(group_members, a_service_is_not_added_if_only_its_last_worker_cannot_be_c
 }
 
 TEST_F(group_members, a_removal_answers_the_open_requests) {
-  const auto holding = add_holding("a", {.concurrent = 1});
+  const auto holding = add_holding("a", {.concurrent = 1, .idempotent = true});
   const auto running = send(holding, 1);
   const auto waiting = send(holding, 2);
   services_.remove("a");

@@ -487,9 +487,11 @@ TEST_F(a_local_key, gets_its_sends_while_those_of_a_limited_caller_pause) {
 
 TEST_F(a_local_key, keeps_its_sends_and_timers_for_as_long_as_the_breaker_is_open) {
   const actor_ref<puppet> key = add({.service = {.breaker = {.open_time = 10min, .probes = 1}}});
-  ASSERT_TRUE(key.call(timer(1s, 2), 1s));
+  ASSERT_TRUE(key.call(timer(20s, 2), 1s));
+  pass(11s);  // The breaker spares new keys for 10 s after a success.
   const action failure = [](int&, call_context&) { return error{errc::unavailable, "down"}; };
   for (int index = 0; index < 50; ++index) begin(keys_.new_key(), failure);
+  begin(key, failure);
   const actor_ref<puppet> other = keys_.for_key("b");
   ASSERT_EQ(*begin(other, 1), "unavailable");
   other.send(3);

@@ -53,16 +53,19 @@ TEST(a_failing_service, blames_a_request_that_crashes_its_worker_later) {
   node running(quiet());
   const auto identity = running.add_function("identity", [](const int& value) { return value; });
   const auto starts = std::make_shared<std::atomic<int>>(0);
-  const auto service = running.add_workers("picky", [=](worker_context&) {
-    ++*starts;
-    return [=](const int& value, call_context& context, const reply<int>& respond) {
-      if (value == 12) throw std::runtime_error("at once");
-      identity.call(value, context, [respond](const result<int>& same) {
-        if (*same == 13) throw std::runtime_error("later");
-        respond(*same);
-      });
-    };
-  });
+  const auto service = running.add_workers(
+      "picky",
+      [=](worker_context&) {
+        ++*starts;
+        return [=](const int& value, call_context& context, const reply<int>& respond) {
+          if (value == 12) throw std::runtime_error("at once");
+          identity.call(value, context, [respond](const result<int>& same) {
+            if (*same == 13) throw std::runtime_error("later");
+            respond(*same);
+          });
+        };
+      },
+      {.idempotent = true});
   EXPECT_EQ(*service.call(7, long_time), 7);
   EXPECT_EQ(code_of(service, 12), errc::poisoned);
   EXPECT_EQ(code_of(service, 13), errc::poisoned);

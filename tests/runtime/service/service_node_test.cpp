@@ -200,7 +200,7 @@ TEST(a_blocking_service, fails_one_start_after_a_worker_could_not_be_created_on_
                               return incarnation;
                             };
                           },
-                          {.blocking = true});
+                          {.blocking = true, .idempotent = true});
   EXPECT_EQ(*incarnations.call(1, long_time), 4U) << "the failed start of the third is the pause";
 }
 

@@ -192,7 +192,7 @@ TEST_F(service_gate, slow_responses_open_the_breaker_at_their_own_threshold) {
 }
 
 TEST_F(service_gate, without_slow_call_no_response_is_slow) {
-  create({.breaker = {.slow_threshold = 0.1, .minimum_calls = 1}});
+  create({.breaker = {.minimum_calls = 1}});
   call(errc::none, 1h);
   EXPECT_EQ(state(), breaker_state::closed);
   EXPECT_EQ(status().slow_rate, 0);

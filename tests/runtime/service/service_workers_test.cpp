@@ -161,7 +161,8 @@ TEST_F(service_workers, a_poisoned_request_is_logged_with_its_id_after_the_confi
 }
 
 TEST_F(service_workers, further_attempts_stay_within_the_reserve) {
-  const auto holding = add_holding("a", {.retries = {.ratio = 0, .reserve = 1}});
+  const auto holding =
+      add_holding("a", {.idempotent = true, .retries = {.ratio = 0, .reserve = 1}});
   EXPECT_EQ(describe(holding.call(-1, 1s)), "poisoned: negative");
   EXPECT_EQ(describe(holding.call(-2, 1s)),
             "crashed: negative; as many jobs are tried again as may");
@@ -169,7 +170,8 @@ TEST_F(service_workers, further_attempts_stay_within_the_reserve) {
 }
 
 TEST_F(service_workers, further_attempts_stay_within_the_ratio) {
-  const auto holding = add_holding("a", {.retries = {.ratio = 0.5, .reserve = 0}});
+  const auto holding =
+      add_holding("a", {.idempotent = true, .retries = {.ratio = 0.5, .reserve = 0}});
   for (const int value : {-1, -2, -3, -4}) EXPECT_FALSE(holding.call(value, 1s));
   EXPECT_EQ(handled_, (numbers{-1, -2, -2, -3, -4, -4}));
 }

@@ -159,7 +159,7 @@ TEST_F(a_streamed_call, that_its_reader_cancels_ends_after_that_chunk) {
 
 TEST_F(a_streamed_call, gets_no_further_attempt_and_no_fallback_after_its_first_chunk) {
   add_holding("spare");
-  const int_service counter = add_counter({.fallback = {.service = "spare"}});
+  const int_service counter = add_counter({.idempotent = true, .fallback = {.service = "spare"}});
   const auto crashed = read(counter, -2);
   let_pass(1s);
   EXPECT_TRUE(crashed->text.starts_with("1 2 -> crashed: the worker ended within its stream"))
@@ -184,7 +184,9 @@ TEST_F(a_streamed_call, is_tried_again_before_its_first_chunk_and_earlier_attemp
   };
   holds_ = true;
   const auto seen =
-      read(services_.add_function("failing", fail, {.fallback = {.service = "counter"}}), 1);
+      read(services_.add_function("failing", fail,
+                                  {.idempotent = true, .fallback = {.service = "counter"}}),
+           1);
   let_pass(1s);
   ASSERT_EQ(attempts.size(), 2U);
   for (const response_stream<int>& earlier : attempts) EXPECT_TRUE(earlier.write(9));

@@ -236,7 +236,7 @@ TEST_F(a_worker_pool, says_which_services_cannot_change) {
                   .needs_restart.at(0)
                   .ends_with("; remove max_workers, or the next start fails)"));
   services_.remove("a");
-  detail::service_definition keyed = fragile({});
+  detail::service_definition keyed = fragile({.breaker = {.enabled = false}});
   keyed.unoffered_codecs = std::exchange(keyed.codecs, {});
   root().add_service(keyed);
   EXPECT_NE(resize(2).needs_restart.at(0).find("a keyed service"), std::string::npos);

@@ -70,7 +70,7 @@ struct routed_call {
   const call_attributes& attributes;
   std::string_view routing_key;  // of the attributes; for a keyed service, the key
   time_point now;
-  // It is for an item of a pipeline, or else `accepts_changed_request`, as such calls from other nodes do.
+  // It is for an item of a pipeline.
   bool is_item = false;
 };
 
