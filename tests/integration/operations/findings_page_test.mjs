@@ -33,6 +33,9 @@ test('a keyboard judges the queue, which leads to a silence and to insights', { 
   const errors = [];
   page.on('pageerror', error => errors.push(error.message));
   const shows = text => page.getByText(text).locator('visible=true').first().waitFor();
+  const viewer = node.troupe('token', 'viewer', 'vera');
+  await node.reload();
+  await page.goto(`${node.url}/#token=${viewer}`);
   await page.goto(`${node.url}/#findings`);
   await shows('There are no findings yet');
 

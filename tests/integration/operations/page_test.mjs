@@ -41,6 +41,7 @@ test('the tab of alerts shows what fires, and texts as texts', async context => 
   const node = await startNode(context,
     JSON.stringify({ alerts: { interval: '200ms', group_wait: '0s', rules, channels: { journal: { type: 'log' } } } }));
   const page = await newPage(context);
+  await page.goto(`${node.url}/#token=${node.token()}`);
   await page.goto(`${node.url}/#alerts`);
   await page.locator('#alerts-view').getByText('<b>too large</b>').waitFor();
   await page.getByText('channel=journal').waitFor();
@@ -51,6 +52,7 @@ test('the tab of alerts shows what fires, and texts as texts', async context => 
 test('the tab of threats says that it begins with the start of the node, and counts one flow as one', async context => {
   const node = await startNode(context, 'learning: {enabled: true}\ndetection: {logs: [absent.log]}');
   const page = await newPage(context);
+  await page.goto(`${node.url}/#token=${node.token()}`);
   await page.goto(`${node.url}/#threats`);
   await page.getByText("since this node's start. For earlier ones, see Findings and Alerts.").waitFor();
   assert.doesNotMatch(await page.locator('#threats-live').innerText(), /There are none/);
@@ -73,6 +75,7 @@ test('the tab of threats shows a scan in a log, the entry that silences it, and 
     timestamp: '1970-01-01T00:01:00.000000+0000', event_type: 'alert', src_ip: '10.0.0.1', src_port: 40000, dest_ip: '192.0.2.7', dest_port: 80,
     proto: 'TCP', alert: { signature_id: 1, signature: '<b>odd</b> agent', severity: 3 },
   }));
+  await page.goto(`${node.url}/#token=${node.token()}`);
   await page.goto(`${node.url}/#threats`);
   await page.getByText('This node has no input').waitFor();
   await page.setInputFiles('#threats-file', { name: '<b>conn.log', mimeType: 'text/plain', buffer: Buffer.from(lines.join('\n')) });
@@ -107,6 +110,7 @@ test('the tab of rollouts shows shares, the course of the verdict, and texts as 
     '--criteria', 'errors=10%,latency=report');
   order('gate', 'share', 'new-checkout', '25', '--reason', '<b>first</b> customers');
   const page = await newPage(context);
+  await page.goto(`${node.url}/#token=${node.token()}`);
   await page.goto(`${node.url}/#rollouts`);
   await eventually(async () => await node.discover('&use_cache=false&mode=fast') &&
     JSON.parse((await node.call('/v1/rollouts?service=classifier')).text).services[0].rollout.phase === 'waiting');
