@@ -73,6 +73,21 @@ TEST_F(a_canary_of_a_stage, loses_no_item_and_is_rolled_back_in_spite_of_few_key
   EXPECT_EQ(rollouts().status("model")->phase, rollout_phase::rolled_back);
 }
 
+TEST_F(a_canary_of_a_stage, hands_no_failed_call_of_another_caller_to_the_active_version) {
+  EXPECT_FALSE(rollouts().start("model", {"fails"}, {.steps = {{50}}}));
+  wait(2s);
+  amount request;
+  request.set_value(1);
+  int failures = 0;
+  for (int key = 0; key < 8; ++key) {
+    const call_attributes attributes{.routing_key = std::to_string(key),
+                                     .idempotency_key = std::to_string(key),
+                                     .accepts_changed_request = true};
+    failures += local_["model"].with_attributes(attributes).call(request, 1s) ? 0 : 1;
+  }
+  EXPECT_GT(failures, 0);
+}
+
 TEST_F(a_canary_of_a_stage, that_is_late_does_not_get_the_next_attempt) {
   EXPECT_EQ(play(stage("model", local_["model"], {.deadline = 1s}), "late", 18), 18);
   EXPECT_PRED2(contains, rollouts().status("model")->reason, "100.00 % errors");
