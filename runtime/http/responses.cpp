@@ -60,7 +60,7 @@ std::string public_json(std::string_view json) {
   for (std::size_t offset = json.find(private_mark); offset != std::string_view::npos;
        offset = json.find(private_mark)) {
     out.append(json.substr(0, offset)).append(hidden_text);
-    while (offset < json.size() && json[offset] != '"') offset += json[offset] == '\\' ? 2 : 1;
+    while (offset < json.size() && json[offset] != '"') offset += json[offset] == '\\' ? 2U : 1U;
     json.remove_prefix(std::min(offset, json.size()));
   }
   out.append(json);
