@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 #include <troupe/module.hpp>
+#include <troupe/support/text.hpp>
 #include <troupe/tracing.hpp>
 
 #include "actors/modules/tracing/waterfall.hpp"
