@@ -466,8 +466,8 @@ TEST_F(moving_keys, sends_behind_a_rate_limit_outlast_the_move) {
     EXPECT_EQ(heard_by(number), "0abcde") << number;
 }
 
-TEST_F(moving_keys,
-       slow_sends_behind_an_open_breaker_delay_a_move_briefly_and_the_keys_that_stay_lose_none) {
+// The first send passes the breaker, and after its success the key is no longer held back.
+TEST_F(moving_keys, slow_sends_behind_an_open_breaker_outlast_the_move) {
   start_with_open_breaker();
   const std::string letters(25, 'z');
   send_to_each(letters);
@@ -475,20 +475,9 @@ TEST_F(moving_keys,
   wait(3s);
   for (int number = 0; number < key_count; ++number)
     heard_by(number);  // The cluster wants each key now.
-  wait(7s);
-  std::vector<int> staying;
-  for (int number = 0; number < key_count; ++number) {
-    const std::string heard = heard_by(number);
-    if (!heard.starts_with('0')) {
-      staying.push_back(number);
-      continue;
-    }
-    EXPECT_TRUE(heard == "0zzzz" || heard == "0zzzzz") << number << ": " << heard;
-  }
-  EXPECT_GT(staying.size(), 0U);
-  EXPECT_LT(std::ssize(staying), key_count);
   wait(10min);
-  for (const int number : staying) EXPECT_EQ(heard_by(number), "0" + letters) << number;
+  for (int number = 0; number < key_count; ++number)
+    EXPECT_EQ(heard_by(number), "0" + letters) << number;
 }
 
 }  // namespace
