@@ -103,7 +103,7 @@ class shop final : public node_module {
   void add_services(group& services) override {
     if (role_ == "stock") {
       services.add_function(role_, stock{cluster_.service<item, item>("ledger")},
-                            {.version = "2.0"});
+                            {.idempotent = true, .version = "2.0"});
       stock canary{cluster_.service<item, item>("ledger"), 0.5};
       if (has_canary())
         services.add_version_workers(role_, "3.0", [canary](worker_context&) { return canary; });
