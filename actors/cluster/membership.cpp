@@ -18,6 +18,12 @@ constexpr int intervals_of_doubt = 10;
 constexpr std::uint64_t takeover_step = 1000;
 constexpr int max_rival_claims = 4;
 
+// Until its first heartbeat, a link has a stand-in without a stamp.
+bool has_view(const member& peer, std::uint64_t digest) {
+  return peer.link && peer.link->heartbeat.monotonic_ns() != 0 &&
+         peer.link->heartbeat.view_digest() == digest;
+}
+
 std::string store_of_oldest(const std::map<std::string, member>& members) {
   const wire::Member* oldest = nullptr;
   for (const auto& [name, peer] : members) {
@@ -78,7 +84,8 @@ void membership::receive(const std::string& name, wire::Heartbeat heartbeat) {
   peer->link->heartbeat = std::move(heartbeat);
   peer->link->is_overdue = false;
   update_suspicion(*peer);
-  if (!peer->is_reachable() || peer->suspects(self()) || self().is_gone()) return;
+  if (!peer->is_reachable() || peer->is_gone() || peer->suspects(self()) || self().is_gone())
+    return;
   // By the clock of this node, the heartbeat was not sent before its echo. It may have waited for long since.
   const time_point sent =
       std::min(context_.now, time_point(duration(peer->link->heartbeat.echoed_ns())));
@@ -131,6 +138,8 @@ void membership::accept_eviction() {
   split_won_until_ = time_point::min();
   tenure_end_.reset();
   update_self([](wire::Member& next) { next.set_state(wire::Member::DOWN); });
+  // The others may have declared it long before it has heard of that.
+  if (self().record.join_number() != 0) table_.all().at(self().name()).since = last_majority_;
 }
 
 void membership::tick(duration stall) {
@@ -203,13 +212,15 @@ void membership::rejoin_through(const std::string& name) {
 }
 
 // A new vote must not turn a minority into a second majority, so it needs a member that has a majority without it.
+// A node that returns must first know all that this member does, or it might vouch for others that are down as well.
 bool membership::may_come_up() {
   if (count_votes(self(), &member::is_reachable) == vote::lost) return false;
   bool has_voters = false;
   for (const auto& [name, peer] : table_.all()) {
     if (!peer.is_up()) continue;
     has_voters = true;
-    if (has_majority_without_self(peer)) return true;
+    if (has_majority_without_self(peer) && (!self().is_gone() || has_view(peer, table_.digest())))
+      return true;
   }
   return !has_voters || inherits_vote_;
 }

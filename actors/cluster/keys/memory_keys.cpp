@@ -25,6 +25,11 @@ wire::Reply reply_to_handover(bool has_key) {
   return has_key ? wire::Reply() : misrouted("the new owner is not ready");
 }
 
+// Without it the states may be stale, so they must neither run nor move.
+bool has_tenure(const cluster_parts& parts) {
+  return !parts.members.is_partitioned() && parts.context.now < parts.members.tenure_end();
+}
+
 bool has_only_storing_owners(const service_placement& placement) {
   return !placement.owners.empty() && std::ranges::all_of(placement.owners, stores_keys);
 }
@@ -265,7 +270,11 @@ void memory_keys::receive(const std::string& member, const wire::AbsenceReport& 
   apply_placement();
 }
 
+// Members that have forgotten this node would take its absence for a new one, in which no key has begun.
 void memory_keys::continue_check() {
+  const member& self = parts_.members.self();
+  if (check_ && self.is_gone() && parts_.context.now - self.since >= member_table::retention)
+    return discard_all();
   const return_check::verdict outcome = check_ ? check_->advance() : return_check::verdict::open;
   if (outcome == return_check::verdict::open) return;
   if (outcome == return_check::verdict::failed) return discard_all();
@@ -291,7 +300,7 @@ wire::Reply memory_keys::fetch(const std::string& name, std::uint64_t placement)
   if (is_suspended() || awaits_former_owner_ || placement != placement_hash_ || owns(name))
     return misrouted("the members do not agree on the owners yet");
   if (!memory_->exists(name)) return {};
-  handovers_.send_first(name, has_seen_store_);
+  if (has_tenure(parts_)) handovers_.send_first(name, has_seen_store_);
   return misrouted(moving_key().text);
 }
 
@@ -370,13 +379,12 @@ void memory_keys::apply_placement() {
 
 void memory_keys::update_rules(const service_placement& placement, bool has_other_owners) {
   membership& members = parts_.members;
-  const time_point tenure_end = members.tenure_end();
-  memory_->admit_calls_until(tenure_end);
+  memory_->admit_calls_until(members.tenure_end());
   bool has_changed = has_other_owners;
   const auto update = [&has_changed](bool& told, bool next) {
     has_changed |= std::exchange(told, next) != next;
   };
-  update(is_paused_, members.is_partitioned() || parts_.context.now >= tenure_end);
+  update(is_paused_, !has_tenure(parts_));
   update(awaits_former_owner_, members.has_open_promise());
   update(others_have_settled_,
          placement.others_have_settled && !has_seen_store_ && !awaits_former_owner_);
@@ -419,7 +427,7 @@ void memory_keys::search_slice() {
 void memory_keys::continue_handovers() {
   if (parts_.directory.own_offer(service_) == nullptr || is_suspended()) return;
   if (handovers_.size() < key_handovers::enough_keys) search_slice();
-  handovers_.send_next(has_seen_store_);
+  if (has_tenure(parts_)) handovers_.send_next(has_seen_store_);
   announce_progress();
 }
 

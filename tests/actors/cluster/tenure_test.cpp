@@ -191,6 +191,20 @@ TEST_P(two_owners, go_on_at_the_one_that_the_store_has_chosen_although_the_other
   EXPECT_EQ(count_at(lost, lost, 5s), "2");
 }
 
+TEST_P(two_owners, keep_no_stale_key_after_the_winner_has_forgotten_the_other) {
+  start_with(2);
+  EXPECT_EQ(count_at(lost, lost), "2");
+  nodes.isolate({lost});
+  nodes[lost].pause();
+  wait(5s);
+  nodes[lost].resume();
+  EXPECT_EQ(count_at(survivor, lost), "1");
+  wait(11min);
+  world.network.heal();
+  ASSERT_TRUE(come_to_agree());
+  EXPECT_EQ(count_at(lost, lost, 5s), "2");
+}
+
 TEST_P(two_owners, both_stop_while_the_store_cannot_decide) {
   start_with(2);
   world.is_store_down = true;
@@ -416,6 +430,8 @@ class drawn_splits : public cluster_fixture, public testing::WithParamInterface<
   chaos::key_succession succession_;
   std::map<std::uint64_t, time_point> call_times_;
 };
+// Three members were declared down one after the other, and return together.
+INSTANTIATE_TEST_SUITE_P(returns, drawn_splits, testing::Values(111U));
 INSTANTIATE_TEST_SUITE_P(seed, drawn_splits, testing::Range(0U, sample_size(16, 2000)));
 
 TEST_P(drawn_splits, never_give_a_key_two_owners) {
