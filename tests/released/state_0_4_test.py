@@ -85,7 +85,8 @@ class Stores(WithState):
         with self.cluster("--set", "anomalies.step=2s", "--set", "anomalies.save_every=1s") as (hall, yard):
             wait_for(lambda: execute("SELECT series FROM anomaly_series WHERE node = 'hall' AND time_ms > 0"),
                      "a series goes on from its stored state")
-            self.assert_kept(hall.get("/v1/models"), expected["models"])
+            # The store trusts a key, which makes signatures required for new versions.
+            self.assert_kept(hall.get("/v1/models"), expected["models"] | {"requires_signatures": True})
             self.check_served_models(hall)
             self.check_served_models(yard)
             self.check_detection(hall, expected["stories"])

@@ -189,6 +189,7 @@ def failed_checks(site, node):
 @installed
 def test_each_check_for_soc_2_can_fail(site):
     node = site.node('lax')
+    node.login = {}
     assert node.request('/v1/compliance')[0] == node.request('/v1/privacy/erase', b'zoe')[0] == 401
     site.run('gate', 'share', 'door', 0, '--reason', 'a test', '--node', node.url)
     before = failed_checks(site, node)
