@@ -185,7 +185,7 @@ access_policy::decision access_policy::check_token(const http_request& request,
     return {rejection(403, "the token is limited to projects, and this path needs one that is not"),
             owner->name};
   }
-  return {.user = is_open ? "" : owner->name,
+  return {.user = owner->name,
           .role = owner->role,
           .projects = owner->projects,
           .may_write = !writes_need_operator_ || owner->role >= http_access::operator_};

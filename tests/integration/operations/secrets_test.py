@@ -23,6 +23,11 @@ CALLED = ["isolated", "plain", "blocking", "batch", "coroutine", "timer", "const
 KINDS = [*CALLED, "stage", "map", "sink", "subscriber", "task", "job", "route", "grpc", "init"]
 GUESTS = ["stranger", "viewer", "limited"]
 HANDLERS = """
+import os, troupe
+
+def who(request):
+    return [troupe.context().caller, os.urandom(8).hex()]
+
 def python(request):
     raise ConnectionError("SECRET_python")
 
@@ -54,10 +59,10 @@ class Secrets(unittest.TestCase):
                            "code/open/2.0/model.py": HANDLERS}.items():
             (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
             (self.folder / name).write_text(code)
-        served = {"python": "python", "generator": "generator", "model": "Model", "open": "Model"}
+        served = {"python": "python", "generator": "generator", "model": "Model", "open": "Model", "who": "who"}
         settings = [f"--set={each}" for each in (
             "http.port=0", "log.file=log", "http.token_file=token", "rollouts.code_folders=[code]", "store.timeout=30s",
-            "cluster.listen=127.0.0.1:0", "alerts.interval=200ms",
+            "cluster.listen=127.0.0.1:0", "alerts.interval=200ms", "services.who.cache.time_to_live=1h",
             f"serving.python={sys.executable}", "services.open.public_versions=0.9, 1.0",
             *(f"serving.services.{name}.code=model.py:{code}" for name, code in served.items()),
             *(f"services.{name}.deadline=30s" for name in served))]
@@ -164,6 +169,15 @@ class Secrets(unittest.TestCase):
         self.assertLessEqual({"/health", "/metrics", "/v1/tree"}, set(readable))
         self.assertEqual(self.send("stranger", "post", "/v1/services/model", "1")[0], 200)
         self.assertEqual(self.send("stranger", "post", "/v1/services/model", "1", X_Real_IP="192.0.2.1")[0], 401)
+
+    def test_each_token_has_its_own_cached_responses_although_the_route_needs_none(self) -> None:
+        def ask() -> list[Any]:
+            return [json.loads(self.send(caller, "post", "/v1/services/who", "1")[1].partition("\n\n")[2])
+                    for caller in ("stranger", "viewer", "operator")]
+
+        first = ask()
+        self.assertEqual([caller for caller, _ in first], ["127.0.0.1", "viewer", "operator"])
+        self.assertEqual(ask(), first)
 
     def test_only_an_operator_pins_a_replaced_version_unless_it_is_public(self) -> None:
         def pin(caller: str, service: str, version: str) -> list[bool]:

@@ -117,6 +117,18 @@ TEST_F(http_access_rules, only_a_known_token_makes_a_request_urgent) {
   EXPECT_EQ(call(work("", urgent + "Authorization: Bearer viewer\r\n")).status, 200);
 }
 
+TEST_F(http_access_rules, a_known_token_names_the_caller_also_where_none_is_needed) {
+  add_open_route("/open");
+  for (const std::string name : {"viewer", "operator"}) {
+    const http_request request = at_handler("POST /open", name);
+    EXPECT_EQ(request.user, name);
+    EXPECT_EQ(request.attributes.caller, name);
+  }
+  const http_request stranger = at_handler("POST /open", "unknown");
+  EXPECT_EQ(stranger.user, "");
+  EXPECT_NE(kind_of_address(stranger.attributes.caller), address_kind::invalid);
+}
+
 TEST_F(http_access_rules, each_client_below_an_operator_pins_as_a_guest) {
   add_open_route("/open");
   EXPECT_TRUE(at_handler("POST /open", "unknown").attributes.pins_as_guest);
