@@ -7,6 +7,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -117,10 +118,24 @@ option_rules rules_of_kind(const service_definition& definition) {
   return is_singleton ? rules_of_singleton(options) : option_rules();
 }
 
+bool denies_idempotence(const std::string& service, const std::vector<service_setting>& settings) {
+  bool is_denied = false;
+  for (const service_setting& setting : settings) {
+    if (setting.service == service && setting.key == "idempotent")
+      is_denied = equal_ignoring_case(setting.value, "false");
+  }
+  return is_denied;
+}
+
 }  // namespace
 
 void require_applicable_options(const service_definition& definition,
                                 const std::vector<service_setting>& settings) {
+  if (definition.options.retries.attempts > 1U && denies_idempotence(definition.name, settings)) {
+    throw bad_option(definition,
+                     "idempotent: it is false, but more than one attempt would repeat a request "
+                     "that has run; set retries.attempts to 1");
+  }
   if (definition.inherits_options) return;
   const auto has_key = [&](std::string_view keys) {
     return std::ranges::any_of(settings, [&](const service_setting& setting) {

@@ -118,6 +118,17 @@ TEST(an_option_of_a_service, is_rejected_also_as_a_key_and_for_batches_and_servi
             "thread");
 }
 
+TEST(an_option_of_a_service, is_rejected_if_it_repeats_what_the_configuration_says_must_run_once) {
+  const service_setting denial{"a", "idempotent", "false"};
+  EXPECT_EQ(rejected_of_service({}, {denial, {"a", "retries.attempts", "3"}}), "idempotent");
+  EXPECT_EQ(rejected_of_service({.retries = {.attempts = 2}}, {denial}), "idempotent");
+  EXPECT_EQ(rejected_of_service({.retries = {.attempts = 1}}, {denial}), "none");
+  EXPECT_EQ(rejected_of_service({.idempotent = true}, {denial}), "none");
+  EXPECT_EQ(
+      rejected_of_service({.retries = {.attempts = 2}}, {denial, {"a", "idempotent", "true"}}),
+      "none");
+}
+
 TEST(an_option_of_a_service, may_stay_when_the_configuration_switches_its_feature_off) {
   EXPECT_EQ(rejected_of_service({.admission = {.enabled = true, .max_running = 10}},
                                 {{"a", "admission.enabled", "false"}}),
