@@ -236,9 +236,11 @@ void supervisor_model::spawn(const child_ptr& known) {
     if (!known->spec.is_supervisor) record_start(*known);
     return decide();
   }
-  const error reason{errc::crashed, failure == start_failure::no_actor
-                                        ? "did not start: the spawn function returned no actor"
-                                        : "did not start: as planned"};
+  const error reason{
+      errc::crashed,
+      failure == start_failure::no_actor
+          ? "did not start: [only for operators] the spawn function returned no actor"
+          : "did not start: [only for operators] as planned"};
   record.last_reason = summary_of(reason);
   effects_.add(now_, "child_start_failed", text_of(actor, reason));
   if (failure != start_failure::in_decoration) return record_end(known, true);
