@@ -129,11 +129,14 @@ void drill_stop(node_session& node) {
   node.expect_equal(last.status, hangs ? 503 : 200,
                     "the status of a request that was open at a stop");
   node.expect_equal(last.header("Connection"), "close", "the connection after the last response");
-  node.expect_equal(node.reply_on(halfway).status, 503, "the status of half a request at a stop");
+  const bool outlasts_request = hangs && drain_time > node.settings.http.request_time;
+  node.expect_equal(node.reply_on(halfway).status, outlasts_request ? 408 : 503,
+                    "the status of half a request at a stop");
   node.expect(idle->ended && idle->responses.empty(), "a stop closes idle connections");
-  node.expect(!slow_reader->ended, "a stop waits for a response that is being written");
+  node.expect(static_cast<bool>(slow_reader->ended) == outlasts_request,
+              "a stop waits for a response that is being written, for http.request_time");
   slow_reader->reads = true;
-  node.node().port().write(slow_reader, {});
+  if (!outlasts_request) node.node().port().write(slow_reader, {});
   node.world().actors().end_hangs();
   node.wait_until([&] { return !node.node().exists(); }, 1500ms,
                   "a stop ends soon after its last answer");
