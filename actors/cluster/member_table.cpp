@@ -92,7 +92,7 @@ void member_table::store(member& target, wire::Member record) {
   const bool is_new_phase = record.state() != target.record.state() ||
                             record.incarnation() != target.record.incarnation();
   if (is_new_phase && !target.is_self && on_new_phase) on_new_phase(target.record, record);
-  if (was_gone || record.node_id() != target.record.node_id())
+  if ((was_gone && is_new_phase) || record.node_id() != target.record.node_id())
     target.vouches_until = time_point::min();
   digest_ ^= digest_of(target);
   target.record = std::move(record);

@@ -24,6 +24,29 @@ bool has_view(const member& peer, std::uint64_t digest) {
          peer.link->heartbeat.view_digest() == digest;
 }
 
+// Whether a member was about to come up when this node lost it, and lost the other half as well. It may have a vote by now.
+bool may_have_missed_a_voter(const std::map<std::string, member>& members,
+                             const std::function<bool(const member&)>& agrees, duration interval) {
+  const duration vouched = membership::vouched_intervals * interval;
+  time_point last_news = time_point::min();  // plus `vouched`
+  for (const auto& [name, voter] : members) {
+    if (voter.is_up() && !agrees(voter)) last_news = std::max(last_news, voter.vouches_until);
+  }
+  return std::ranges::any_of(members, [&](const auto& named) {
+    const member& peer = named.second;
+    const bool was_heard_in_this_state = peer.vouches_until > peer.since + vouched - interval;
+    return !peer.is_up() && !peer.has_left() && !peer.is_reachable() && was_heard_in_this_state &&
+           peer.vouches_until + vouched > last_news;
+  });
+}
+
+std::uint64_t next_join_number(const std::map<std::string, member>& members) {
+  std::uint64_t last_number = 0;
+  for (const auto& [name, peer] : members)
+    last_number = std::max(last_number, peer.record.join_number());
+  return last_number + 1;
+}
+
 std::string store_of_oldest(const std::map<std::string, member>& members) {
   const wire::Member* oldest = nullptr;
   for (const auto& [name, peer] : members) {
@@ -84,8 +107,7 @@ void membership::receive(const std::string& name, wire::Heartbeat heartbeat) {
   peer->link->heartbeat = std::move(heartbeat);
   peer->link->is_overdue = false;
   update_suspicion(*peer);
-  if (!peer->is_reachable() || peer->is_gone() || peer->suspects(self()) || self().is_gone())
-    return;
+  if (!peer->is_reachable() || peer->suspects(self()) || self().is_gone()) return;
   // By the clock of this node, the heartbeat was not sent before its echo. It may have waited for long since.
   const time_point sent =
       std::min(context_.now, time_point(duration(peer->link->heartbeat.echoed_ns())));
@@ -105,6 +127,7 @@ void membership::receive(const wire::View& view) {
       table_.merge(record);
     }
   }
+  tenure_end_.reset();
   if (!view.complete()) return;
   has_view_ = true;
   update_majority();
@@ -192,6 +215,8 @@ membership::vote membership::count_votes(const member& counter, const opinion& a
     if (is_older(voter.record, oldest->record)) oldest = &voter;
   }
   if (lead != 0) return lead > 0 ? vote::won : vote::lost;
+  if (counter.is_self && may_have_missed_a_voter(table_.all(), agrees, context_.interval))
+    return vote::lost;
   if (agrees(*oldest)) return counter.record.heeds_arbiter() ? vote::left_to_store : vote::won;
   return all_heed_arbiter ? vote::left_to_store : vote::lost;
 }
@@ -202,6 +227,7 @@ bool membership::has_majority_without_self(const member& peer) {
 }
 
 void membership::rejoin_through(const std::string& name) {
+  update_self([this](wire::Member& next) { next.set_join_number(next_join_number(table_.all())); });
   const member* const peer = table_.find(name);
   if (std::exchange(inherits_vote_, false) || (peer != nullptr && has_majority_without_self(*peer)))
     return;
@@ -211,15 +237,20 @@ void membership::rejoin_through(const std::string& name) {
   if (self().is_up() && std::ranges::any_of(table_.all(), is_other_voter)) accept_eviction();
 }
 
-// A new vote must not turn a minority into a second majority, so it needs a member that has a majority without it.
-// A node that returns must first know all that this member does, or it might vouch for others that are down as well.
+// A new vote must not turn a minority into a second majority, so a majority without it must hear of it. The word of one
+// member is not enough, since that may be down without knowing it. A node that returns must also know all that this majority
+// does, or it might vouch for others that are down as well.
 bool membership::may_come_up() {
   if (count_votes(self(), &member::is_reachable) == vote::lost) return false;
+  const auto is_witness = [this](const member& voter) {
+    return voter.is_reachable() && (!self().is_gone() || has_view(voter, table_.digest()));
+  };
   bool has_voters = false;
   for (const auto& [name, peer] : table_.all()) {
     if (!peer.is_up()) continue;
     has_voters = true;
-    if (has_majority_without_self(peer) && (!self().is_gone() || has_view(peer, table_.digest())))
+    if (is_witness(peer) && has_majority_without_self(peer) &&
+        count_votes(peer, is_witness) == vote::won)
       return true;
   }
   return !has_voters || inherits_vote_;
@@ -292,15 +323,13 @@ void membership::win_split(const split_claim& claim, time_point end) {
   context_.wake_keys_by(context_.now);
 }
 
+// A node that returns counts as the youngest. As the oldest it could win a split against members that have not heard of its return.
 void membership::come_up() {
   has_majority_ = true;
   inherits_vote_ = false;
   tenure_end_.reset();
-  std::uint64_t last_number = 0;
-  for (const auto& [name, peer] : table_.all())
-    last_number = std::max(last_number, peer.record.join_number());
   update_self([&](wire::Member& next) {
-    if (next.join_number() == 0) next.set_join_number(last_number + 1);
+    next.set_join_number(next_join_number(table_.all()));
     if (next.state() == wire::Member::DOWN) next.set_incarnation(next.incarnation() + 1);
     next.set_state(wire::Member::UP);
   });

@@ -191,6 +191,26 @@ TEST_P(two_owners, go_on_at_the_one_that_the_store_has_chosen_although_the_other
   EXPECT_EQ(count_at(lost, lost, 5s), "2");
 }
 
+TEST_P(two_owners, do_not_both_serve_if_one_returns_just_as_the_other_is_paused) {
+  start_with(2);
+  nodes[lost].pause();
+  wait(5s);
+  // The survivor is paused before it reads that the other is up again.
+  world.on_frame = [&](const wire::Frame& sent) {
+    for (const wire::Member& record : sent.view().members()) {
+      if (record.incarnation() == 2) nodes[survivor].pause();
+    }
+  };
+  nodes[lost].resume();
+  ASSERT_TRUE(nodes.run_until([&] { return nodes[survivor].is_paused(); }, 2s));
+  wait(5s);
+  EXPECT_EQ(count_at(lost, survivor, 1s), "unavailable");
+  world.on_frame = nullptr;
+  nodes[survivor].resume();
+  EXPECT_EQ(count_at(survivor, survivor, 5s), "2");
+  EXPECT_EQ(count_at(lost, survivor, 5s), "3");
+}
+
 TEST_P(two_owners, keep_no_stale_key_after_the_winner_has_forgotten_the_other) {
   start_with(2);
   EXPECT_EQ(count_at(lost, lost), "2");
@@ -430,8 +450,8 @@ class drawn_splits : public cluster_fixture, public testing::WithParamInterface<
   chaos::key_succession succession_;
   std::map<std::uint64_t, time_point> call_times_;
 };
-// Three members were declared down one after the other, and return together.
-INSTANTIATE_TEST_SUITE_P(returns, drawn_splits, testing::Values(111U));
+// Members return together with others that are down, and do not know it yet, or just before a further cut.
+INSTANTIATE_TEST_SUITE_P(returns, drawn_splits, testing::Values(111U, 237U, 318U, 885U));
 INSTANTIATE_TEST_SUITE_P(seed, drawn_splits, testing::Range(0U, sample_size(16, 2000)));
 
 TEST_P(drawn_splits, never_give_a_key_two_owners) {
