@@ -296,7 +296,8 @@ class typed_keyed_worker final : public any_keyed_worker {
 
   typed_worker<Worker> typed_;
   // Its latest state, if it was restored from one with fields of another release.
-  std::unique_ptr<std::string> with_foreign_fields_;
+  [[no_unique_address]] std::conditional_t<Travels, std::unique_ptr<std::string>, std::false_type>
+      with_foreign_fields_;
 };
 
 }  // namespace detail
