@@ -4,6 +4,8 @@
 
 #include <google/protobuf/wrappers.pb.h>
 
+#include <cstdlib>
+
 #include "bench/remote/commands.hpp"
 
 namespace troupe::bench::remote {
@@ -41,8 +43,9 @@ options options_of(const process_plan& plan) {
   settings.cluster.listen = address(plan.listen_port);
   settings.cluster.advertise = address(plan.advertised_port);
   if (!plan.is_server) settings.cluster.join = address(plan.server_port);
-  settings.cluster.heartbeat_interval =
-      std::chrono::seconds(1);  // A busy machine suspects no node.
+  // With seconds between heartbeats, a busy machine suspects no node. The server's first start takes seven of them.
+  const bool is_clock_slow = secure_getenv("SLOW_CLOCK") != nullptr;
+  settings.cluster.heartbeat_interval = std::chrono::milliseconds(is_clock_slow ? 100 : 1000);
   if (plan.certificates.empty()) return settings;
   settings.cluster.certificate_file = plan.certificates / "node.pem";
   settings.cluster.key_file = plan.certificates / "node.key";
