@@ -19,6 +19,31 @@ constexpr double no_room = std::numeric_limits<double>::infinity();
 
 bool is_remote(const provider& candidate) { return !candidate.node->is_self; }
 
+// Empty if they are known.
+std::string_view reason_for_unknown_owners(const membership& members) {
+  if (members.self().record.state() == wire::Member::JOINING)
+    return "has no known owners before this node has joined";
+  if (!members.is_unsure()) return {};
+  return "has no known owners before this node has heard of its former members; see "
+         "`troupe cluster status`";
+}
+
+void remove_other_contents(std::vector<provider>& candidates, const wire::Call& call,
+                           service_directory& directory, const member& self) {
+  const auto has_contents = [](const provider& candidate) {
+    return may_have_contents(*candidate.offer);
+  };
+  if (std::ranges::none_of(candidates, has_contents)) return;
+  const auto may_not_answer = [&](const member& node) {
+    return is_overruled(directory, node, call.service(), call.version());
+  };
+  const wire::Offer* own = may_not_answer(self) ? nullptr : directory.own_offer(call.service());
+  std::erase_if(candidates, [&](const provider& candidate) {
+    return may_not_answer(*candidate.node) ||
+           (own != nullptr && has_other_content(*own, *candidate.offer, call.version()));
+  });
+}
+
 }  // namespace
 
 error member_choice::no_route(const open_call& open, errc code, std::string_view reason) const {
@@ -52,12 +77,8 @@ result<std::vector<provider>> member_choice::candidates_for(const open_call& ope
   } else if (is_keyed(*candidates.front().offer)) {
     if (call.key().empty())
       return no_route(open, errc::bad_input, "needs a key: call it through for_key");
-    if (members_.self().record.state() == wire::Member::JOINING)
-      return no_route(open, errc::unavailable, "has no known owners before this node has joined");
-    if (members_.is_unsure())
-      return no_route(open, errc::unavailable,
-                      "has no known owners before this node has heard of its former members; see "
-                      "`troupe cluster status`");
+    if (const std::string_view reason = reason_for_unknown_owners(members_); !reason.empty())
+      return no_route(open, errc::unavailable, reason);
     const auto* owner = owner_of(call.key(), placement->owners);
     if (owner == nullptr)
       return no_route(open, errc::unavailable,
@@ -66,19 +87,8 @@ result<std::vector<provider>> member_choice::candidates_for(const open_call& ope
       return no_route(open, errc::unavailable,
                       "has moved the key to a member that cannot recognize a retry");
     candidates = {*owner};
-  } else if (std::ranges::any_of(candidates, [](const provider& candidate) {
-               return may_have_contents(*candidate.offer);
-             })) {
-    const auto may_not_answer = [&](const member& node) {
-      return is_overruled(directory_, node, call.service(), call.version());
-    };
-    const wire::Offer* own =
-        may_not_answer(members_.self()) ? nullptr : directory_.own_offer(call.service());
-    std::erase_if(candidates, [&](const provider& candidate) {
-      const wire::Offer& offer = *candidate.offer;
-      return may_not_answer(*candidate.node) ||
-             (own != nullptr && has_other_content(*own, offer, call.version()));
-    });
+  } else {
+    remove_other_contents(candidates, call, directory_, members_.self());
   }
   return candidates;
 }

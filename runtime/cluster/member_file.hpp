@@ -19,6 +19,7 @@ class member_file {
   /// Reads the file in `folder` of the node that has this address in this cluster. Only one process can listen there.
   member_file(const std::filesystem::path& folder, const std::string& cluster_name,
               const std::string& address, logger log);
+  // NOLINTNEXTLINE(bugprone-exception-escape): only if the memory is used up
   ~member_file() { write(); }
   member_file(const member_file&) = delete;
   member_file& operator=(const member_file&) = delete;

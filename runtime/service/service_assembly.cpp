@@ -148,15 +148,23 @@ void apply_settings(const std::vector<service_setting>& settings, service_defini
   std::tie(definition.options.min_workers, definition.options.max_workers) = own_bounds;
 }
 
+namespace {
+
+void require_valid_options(const service_definition& definition, bool is_simulated) {
+  if (const error problem = check(definition.options)) throw bad_option(definition, problem.text);
+  check_types_of_options(definition);
+  if (const error problem = check_isolation(definition, is_simulated))
+    throw bad_option(definition, problem.text);
+}
+
+}  // namespace
+
 assembled_service assemble_service(const service_definition& definition, const service_place& place,
                                    const service_environment& environment,
                                    const service_relatives& relatives) {
   const service_options& options = definition.options;
-  if (const auto problem = check(options)) throw bad_option(definition, problem.text);
-  check_types_of_options(definition);
   const auto& parts = environment.host->parts();
-  if (const error problem = check_isolation(definition, parts.is_simulated))
-    throw bad_option(definition, problem.text);
+  require_valid_options(definition, parts.is_simulated);
   const std::string own_path =
       concat({relatives.group_path, "/", definition.name});  // also for a shadow
   if (place.branch == own_path) require_applicable_options(definition, parts.settings.services);

@@ -172,7 +172,7 @@ void default_store::record_program(sql_connection& connection, bool is_new) cons
       throw sql_error(
           errc::bad_config,
           concat({"the default store ", file_, " belongs to ", *recorded,
-                  ", which has the same name as this program. Give this one a file of "
+                  ", which has the same name as this program. Give this one a file of ",
                   "its own in store.file, or name that file there if both are the same program"}));
     }
     if (!recorded && was_unreadable_ && read_record(connection, owner_record))
@@ -259,9 +259,8 @@ void default_store::reject(std::string_view reason) const {
   throw sql_error(errc::bad_config,
                   concat({"all programs shared ", shared_file_,
                           " up to Troupe 0.7.0, and it is unclear who owns ", reason,
-                          ". If they are this program's, set store.file to that file. Otherwise "
-                          "set store.file to ",
-                          own_file_}));
+                          ". If they are this program's, set store.file to that file. Otherwise ",
+                          "set store.file to ", own_file_}));
 }
 
 std::string hint_at_other_stores(const std::string& file) {

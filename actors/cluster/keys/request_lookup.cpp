@@ -4,6 +4,7 @@
 #include <troupe/result.hpp>
 
 #include <cstddef>
+#include <functional>
 #include <list>
 #include <ranges>
 #include <string>
@@ -36,10 +37,9 @@ void finish(stored_keys& keys, stored_key& key, const result<key_rows>& rows) {
   for (const request_ptr& request : failed) keys.reject(key, *request, as_error_of_store(problem));
 }
 
-template <class Callback>
-void read(stored_keys& keys, const key_ptr& key, std::vector<std::string> names, Callback proceed) {
-  auto receive = [&keys, key,
-                  proceed = std::move(proceed)](result<store_response> response) mutable {
+void read(stored_keys& keys, const key_ptr& key, std::vector<std::string> names,
+          std::function<void(key_rows)> proceed) {
+  auto receive = [&keys, key, proceed = std::move(proceed)](result<store_response> response) {
     if (!key->is_serving()) return;
     response ? proceed(std::move(response->rows)) : finish(keys, *key, response.error());
   };

@@ -69,11 +69,11 @@ struct stored_key {
 
   std::string name;
   stage reached = stage::unclaimed;
+  bool is_looking_up = false;               // see `look_up_arrivals`
   std::unique_ptr<key_claim> claim = {};    // from the store's response on
   std::unique_ptr<loaded_key> memory = {};  // likewise, until its last write has ended
 
   std::list<request_ptr> arrivals = {};  // They wait for the claim, or for a lookup.
-  bool is_looking_up = false;            // see `look_up_arrivals`
   std::map<std::uint64_t, std::uint64_t> last_sequences =
       {};  // that have arrived, by their senders
   std::list<request_ptr> repetitions =

@@ -215,11 +215,11 @@ std::vector<std::string> walk_to_untagged_keys(store::sql_connection& connection
        "WHERE lease = name AND ", store::tag_terms_of(connection).is_vacancy_row,
        ") THEN 'skip' WHEN ", old_requests::has_pages(), " OR ", old_requests::has_archive(),
        " THEN 'sweep' WHEN ", lease_has_content, " THEN 'in use' ELSE 'sweep' END"});
-  const store::sql_rows rows =
-      connection.execute(concat({"SELECT name, ", finding, ", ", senders_row_of_lease,
-                                 " FROM (SELECT * FROM troupe_leases WHERE name > $1 ORDER BY name "
-                                 "LIMIT $2) page ORDER BY name"}),
-                         {cursor, max_walked_leases});
+  const store::sql_rows rows = connection.execute(
+      concat({"SELECT name, ", finding, ", ", senders_row_of_lease,
+              " FROM (SELECT * FROM troupe_leases WHERE name > $1 ORDER BY name ",
+              "LIMIT $2) page ORDER BY name"}),
+      {cursor, max_walked_leases});
   cursor = std::ssize(rows) < max_walked_leases ? "" : rows.back().at(0);
   std::vector<std::string> found;
   for (const auto& row : rows) {

@@ -161,7 +161,8 @@ void offer_past(group& anomalies, past_reader read) {
   };
   // As a service with metrics, it would be among those whose past it tells.
   anomalies.add_service(detail::bare_worker(
-      std::string(path.substr(path.find('/') + 1)), [answer](worker_context&) { return answer; },
+      std::string(path.substr(path.find('/') + 1)),
+      [answer](worker_context&) { return auto(answer); },
       {.blocking = true, .waiting_limit = 16, .thread = worker_thread::borrowed}));
 }
 

@@ -127,7 +127,7 @@ result<traffic_split::ticket> traffic_split::choose(const version_query& query, 
     if (query.pins_as_guest && !std::ranges::contains(routes_.open_to_guests, found->second)) {
       return error{errc::bad_input,
                    concat({"version ", found->first, " of ", name_,
-                           " gets no traffic, so only an operator may pin it; send such a token, "
+                           " gets no traffic, so only an operator may pin it; send such a token, ",
                            "or add the version to the service's public_versions"})};
     }
     out.slot = found->second;

@@ -52,6 +52,14 @@ error check_late_response(const key_request& request) {
           "the node is no longer sure that it owns the key, so it has undone the change"};
 }
 
+// For a timer that has failed. It needs the lock of the key.
+bool retries_timer(local_keys& keys, const key_request& request, const error& problem,
+                   time_point now) {
+  key_cell& cell = *request.cell;
+  return cell.holder == &request ? keys.lifecycle().retry_timer(cell, problem, now)
+                                 : keys.setup().cluster != nullptr;
+}
+
 // A repetition, a version that the caller has named and the error of another service say nothing about this node.
 void report_failed_attempt(const key_request& request, const error& problem, key_cluster* cluster) {
   if (cluster != nullptr && !request.origin.is_repeated &&
@@ -505,9 +513,7 @@ bool key_requests::give_back_saved_key(key_request& request, any_result& respons
   } else {
     const std::lock_guard hold(cell.lock);
     const bool has_key = cell.holder == &request;
-    comes_again =
-        problem && request.is_timer &&
-        (has_key ? keys_.lifecycle().retry_timer(cell, problem, now) : cluster != nullptr);
+    comes_again = problem && request.is_timer && retries_timer(keys_, request, problem, now);
     if (state != nullptr && !has_key && !request.is_released) problem = lost_key();
     free_key(request, state, now, effects);
   }

@@ -146,7 +146,7 @@ void add_senders(cluster_handle& members, const std::string& receiver) {
     return key.send(receiver, "d", request), error{};
   }};
   members.add_keyed<scripted_key>("senders", {.recovery = stored, .give_up_after = 1s},
-                                  [sender](const std::string& /*key*/) { return sender; });
+                                  [sender](const std::string& /*key*/) { return auto(sender); });
 }
 
 TEST_F(accepted_requests, each_replay_of_a_send_that_was_given_up_has_its_idempotency_key) {
@@ -298,7 +298,7 @@ TEST_F(accepted_requests, an_outbox_and_timers_need_no_option_and_no_bound_turns
       return key.send("diaries", "d", request), error{};
     }};
     members.add_keyed<scripted_key>("senders", {.recovery = stored},
-                                    [sender](const std::string& /*key*/) { return sender; });
+                                    [sender](const std::string& /*key*/) { return auto(sender); });
     members.add_keyed<diary>("diaries", {.recovery = stored});
   });
   EXPECT_EQ(ask("senders", "a"), "ok");

@@ -2,6 +2,7 @@
 
 #include <troupe/actors.hpp>
 
+#include <array>
 #include <future>
 #include <set>
 #include <unordered_set>
@@ -736,7 +737,8 @@ TEST_F(an_actor, with_a_key_begins_anew_for_the_sends_that_its_stop_has_overtake
   const auto keys = services_.add_keyed<listener>(
       "keys", {.service = {.rate_limit = {.total = 1, .total_burst = 1}}},
       [=](const std::string& /*key*/) { return listener{heard, ended}; });
-  for (const int letter : {'a', 'b', 'c'}) EXPECT_FALSE(keys.for_key("k").send(letter));
+  for (const int letter : std::array<int, 3>{'a', 'b', 'c'})
+    EXPECT_FALSE(keys.for_key("k").send(letter));
   pass(100ms);
   keys.for_key("k").stop();
   pass(5s);

@@ -32,8 +32,8 @@ using namespace std::chrono_literals;
 class default_stores : public testing::Test {
  protected:
   /// The executable exists from now on.
-  default_store start(const std::string& executable,
-                      const std::string& lone_node = "troupe") const {
+  [[nodiscard]] default_store start(const std::string& executable,
+                                    const std::string& lone_node = "troupe") const {
     const std::filesystem::path path = folder_ / executable;
     std::filesystem::create_directories(path.parent_path());
     std::ofstream(path, std::ios::app).close();
