@@ -51,6 +51,7 @@ void read(stored_keys& keys, const key_ptr& key, std::vector<std::string> names,
 
 }  // namespace
 
+// NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of a moved std::function
 // If another owner adds rows after this read, the commit is fenced.
 void look_up_arrivals(stored_keys& keys, const key_ptr& key) {
   if (std::exchange(key->is_looking_up, true)) return;
@@ -66,5 +67,6 @@ void look_up_arrivals(stored_keys& keys, const key_ptr& key) {
     });
   });
 }
+// NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
 }  // namespace troupe::cluster
