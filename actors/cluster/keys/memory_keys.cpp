@@ -381,8 +381,8 @@ void memory_keys::update_rules(const service_placement& placement, bool has_othe
   membership& members = parts_.members;
   memory_->admit_calls_until(members.tenure_end());
   bool has_changed = has_other_owners;
-  const auto update = [&has_changed](bool& told, bool next) {
-    has_changed |= std::exchange(told, next) != next;
+  const auto update = [&has_changed](bool& current, bool next) {
+    has_changed |= std::exchange(current, next) != next;
   };
   update(is_paused_, !has_tenure(parts_));
   update(awaits_former_owner_, members.has_open_promise());

@@ -105,7 +105,6 @@ own_model own_model_of(const module_context& node, stage_id stage, worker::stage
                          .idempotent = true,
                          .version = "configured",
                          .warm_up = warm_up_by<stage_job>({warm_up_job(stage)})};
-  out.service.options.idempotent = true;
   out.service.options.shadow = service_shadow{
       .request_type = &typeid(stage_job),
       .response_type = &typeid(stage_response),
