@@ -24,7 +24,7 @@ class access_policy {
   struct decision {
     // `nullopt` if the request goes to its handler. The response to a browser's preflight is here too.
     std::optional<http_response> rejection = {};
-    std::string user = {};  // the name of its token, if it needs one and has a known one
+    std::string user = {};  // the name of its token, if it has a known one
     http_access role = http_access::anybody;  // These three are those of `http_request`.
     std::vector<std::string> projects = {};
     bool may_write = true;

@@ -55,7 +55,7 @@ struct http_request {
   client_id client = {};      // stands for the client's address, or for `http.client_header`
   time_point received = {};   // when its last byte arrived, by std::chrono::steady_clock
   std::stop_token stop = {};  // signals that nobody waits for the response any more
-  std::string user = {};      // the name of its token; empty if it needed none
+  std::string user = {};      // the name of its token; empty without a known one
   // For `service::with_attributes`. The caller is what `http.client_header` names, or else `user`, or else the
   // client's address. The others are from the headers X-Routing-Key, Troupe-Priority, Troupe-Version and
   // tracestate.
