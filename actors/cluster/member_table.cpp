@@ -115,7 +115,8 @@ void member_table::store(member& target, wire::Member record) {
 void member_table::forget_gone_members() {
   std::vector<std::pair<time_point, std::string>> gone;
   for (const auto& [name, listed] : members_) {
-    if (listed.is_gone() && !listed.is_self && !listed.link) gone.emplace_back(listed.since, name);
+    if (listed.is_gone() && !listed.is_voter() && !listed.is_self && !listed.link)
+      gone.emplace_back(listed.since, name);
   }
   std::ranges::sort(gone, std::greater{});
   for (std::size_t index = 0; index < gone.size(); ++index) {

@@ -37,6 +37,11 @@ struct member {
   [[nodiscard]] bool has_left() const { return record.state() == wire::Member::LEFT; }
   /// Whether it is down or has left.
   [[nodiscard]] bool is_gone() const { return record.state() >= wire::Member::DOWN; }
+  /// Whether it is down, and still counts as a vote against everything.
+  [[nodiscard]] bool is_unconfirmed() const {
+    return record.state() == wire::Member::DOWN && record.unconfirmed();
+  }
+  [[nodiscard]] bool is_voter() const { return is_up() || is_unconfirmed(); }
   [[nodiscard]] bool is_reachable() const {
     return is_self || (link && !link->is_overdue && link->node_id == record.node_id());
   }

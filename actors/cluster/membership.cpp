@@ -3,6 +3,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -38,6 +39,10 @@ bool may_have_missed_a_voter(const std::map<std::string, member>& members,
     return !peer.is_up() && !peer.has_left() && !peer.is_reachable() && was_heard_in_this_state &&
            peer.vouches_until + vouched > last_news;
   });
+}
+
+bool has_unconfirmed_eviction(const std::map<std::string, member>& members) {
+  return std::ranges::any_of(members | std::views::values, &member::is_unconfirmed);
 }
 
 std::uint64_t next_join_number(const std::map<std::string, member>& members) {
@@ -183,6 +188,7 @@ void membership::tick(duration stall) {
     }
     update_suspicion(peer);
   }
+  confirm_evictions({});
   tenure_end_.reset();
   update_majority();
   for (auto& [name, peer] : table_.all()) update_accusation(peer);
@@ -202,22 +208,23 @@ void membership::update_suspicion(member& peer) {
   context_.log.warn("member_suspect", {{"member", peer.name()}});
 }
 
-// The voters are the counter and the members that are up. Between two halves the store decides, or else the oldest voter
-// (see `split_arbiter`); otherwise a cluster that splits evenly would stop on both sides.
+// The counter always votes. Between two halves the store decides, or else the oldest voter (see `split_arbiter`); otherwise a
+// cluster that splits evenly would stop on both sides.
 membership::vote membership::count_votes(const member& counter, const opinion& agrees) {
   int lead = 0;
   bool all_heed_arbiter = true;
   const member* oldest = &counter;
+  const auto is_for = [&](const member& voter) { return !voter.is_unconfirmed() && agrees(voter); };
   for (const auto& [name, voter] : table_.all()) {
-    if ((!voter.is_up() || voter.is_self) && &voter != &counter) continue;
-    lead += agrees(voter) ? 1 : -1;
+    if ((!voter.is_voter() || voter.is_self) && &voter != &counter) continue;
+    lead += is_for(voter) ? 1 : -1;
     all_heed_arbiter &= voter.record.heeds_arbiter();
     if (is_older(voter.record, oldest->record)) oldest = &voter;
   }
   if (lead != 0) return lead > 0 ? vote::won : vote::lost;
   if (counter.is_self && may_have_missed_a_voter(table_.all(), agrees, context_.interval))
     return vote::lost;
-  if (agrees(*oldest)) return counter.record.heeds_arbiter() ? vote::left_to_store : vote::won;
+  if (is_for(*oldest)) return counter.record.heeds_arbiter() ? vote::left_to_store : vote::won;
   return all_heed_arbiter ? vote::left_to_store : vote::lost;
 }
 
@@ -264,13 +271,13 @@ time_point membership::tenure_end() {
     if (peer.is_up() && !peer.is_self) ends.push_back(peer.vouches_until);
   }
   std::ranges::sort(ends, std::greater{});
-  // All voters vouch until the last of these times, so one is found.
   const auto end_of = [&](vote needed) {
-    return *std::ranges::partition_point(ends, [&](time_point end) {
+    const auto found = std::ranges::partition_point(ends, [&](time_point end) {
       return count_votes(self(), [end](const member& voter) {
                return voter.is_self || voter.vouches_until >= end;
              }) < needed;
     });
+    return found == ends.end() ? time_point::min() : *found;
   };
   return tenure_end_.emplace(
       std::max(end_of(vote::won), std::min(end_of(vote::left_to_store), split_won_until_)));
@@ -295,7 +302,7 @@ void membership::set_unsure(bool is_unsure) {
 
 std::optional<membership::split> membership::find_split() {
   const auto is_in_touch = [this](const member& voter) {
-    return !voter.is_suspect && !voter.suspects(self());
+    return voter.is_up() && !voter.is_suspect && !voter.suspects(self());
   };
   if (!self().is_up() || !self().record.heeds_arbiter() ||
       count_votes(self(), is_in_touch) != vote::left_to_store)
@@ -303,9 +310,10 @@ std::optional<membership::split> membership::find_split() {
   split found{.claim = {.asker = self().id()}};
   const member* oldest = &self();
   for (const auto& [name, voter] : table_.all()) {
-    if (!voter.is_up()) continue;
+    if (!voter.is_voter()) continue;
     (is_in_touch(voter) ? found.claim.own_half : found.claim.other_half).push_back(voter.id());
-    if (is_due_for_eviction(voter)) found.claim.to_evict.push_back(voter.id());
+    if (voter.is_unconfirmed() || is_due_for_eviction(voter))
+      found.claim.to_evict.push_back(voter.id());
     if (is_older(voter.record, oldest->record)) oldest = &voter;
   }
   found.has_oldest = is_in_touch(*oldest);
@@ -316,8 +324,9 @@ std::optional<membership::split> membership::find_split() {
 void membership::win_split(const split_claim& claim, time_point end) {
   split_won_until_ = end;
   for (auto& [name, peer] : table_.all()) {
-    if (peer.is_up() && std::ranges::contains(claim.to_evict, peer.id())) declare_down(peer);
+    if (peer.is_up() && std::ranges::contains(claim.to_evict, peer.id())) declare_down(peer, false);
   }
+  confirm_evictions(claim.to_evict);
   tenure_end_.reset();
   update_majority();
   context_.wake_keys_by(context_.now);
@@ -361,7 +370,9 @@ void membership::update_accusation(member& suspect) {
       suspect.is_suspect && self().is_up() ? count_votes(self(), accuses) : vote::lost;
   if (accusation == vote::lost) return suspect.accused_since.reset();
   if (!suspect.accused_since) suspect.accused_since = context_.now;
-  if (accusation == vote::won && is_due_for_eviction(suspect)) declare_down(suspect);
+  if (accusation != vote::won || !is_due_for_eviction(suspect)) return;
+  declare_down(suspect, false);
+  confirm_evictions({});
 }
 
 bool membership::is_due_for_eviction(const member& suspect) const {
@@ -369,23 +380,43 @@ bool membership::is_due_for_eviction(const member& suspect) const {
          context_.now - *suspect.accused_since >= stable_intervals * context_.interval;
 }
 
-void membership::declare_down(member& suspect) {
+void membership::declare_down(member& suspect, bool is_confirmed) {
   auto record = suspect.record;
+  if (suspect.is_gone()) {
+    record.set_revision(record.revision() + 1);
+  } else {
+    context_.count(event::declared_down);
+  }
   record.set_state(wire::Member::DOWN);
+  record.set_unconfirmed(!is_confirmed && suspect.is_up());
   table_.merge(record);
-  context_.count(event::declared_down);
   tenure_end_.reset();
   broadcast(suspect);
+}
+
+// The digest leaves out those that are down, so a member with the same one knows of each eviction.
+void membership::confirm_evictions(const std::vector<voter_id>& barred) {
+  if (!self().is_up() || !has_unconfirmed_eviction(table_.all())) return;
+  const vote known = count_votes(self(), [this](const member& voter) {
+    return voter.is_self || (voter.is_reachable() && has_view(voter, table_.digest()));
+  });
+  for (auto& [name, peer] : table_.all()) {
+    const vote needed = std::ranges::contains(barred, peer.id()) ? vote::left_to_store : vote::won;
+    if (peer.is_unconfirmed() && known >= needed) declare_down(peer, true);
+  }
 }
 
 error membership::remove(const std::string& name) {
   auto* peer = table_.find(name);
   if (peer == nullptr)
     return {errc::bad_input, "there is no member of that name; see `troupe cluster status`"};
-  if (peer->is_gone()) return {};
-  if (!peer->is_suspect)
+  if (!peer->is_gone() && !peer->is_suspect)
     return {errc::bad_input, concat({name, " still responds: let it leave instead"})};
-  declare_down(*peer);
+  if (!peer->is_gone()) declare_down(*peer, true);
+  // The operator sees these as down, and would not know that they still count.
+  for (auto& [other_name, other] : table_.all()) {
+    if (other.is_unconfirmed()) declare_down(other, true);
+  }
   return {};
 }
 
@@ -442,9 +473,11 @@ void membership::send_heartbeat(member& peer, const wire::Frame& heartbeat) {
 void membership::send_heartbeats() {
   next_heartbeat_ = context_.now + context_.interval * 3 / 4;  // the tick after the next one
   std::vector<const member*> differing;
+  // No digest shows that another member has confirmed an eviction.
+  const bool wants_view = !has_view_ || has_unconfirmed_eviction(table_.all());
   for (const auto& [name, peer] : table_.all()) {
     if (!peer.link || peer.link->is_overdue) continue;
-    if (!has_view_ || peer.link->heartbeat.view_digest() != table_.digest())
+    if (wants_view || peer.link->heartbeat.view_digest() != table_.digest())
       differing.push_back(&peer);
   }
   const auto* source =

@@ -3,6 +3,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "actors/cluster/member_table.hpp"
 
@@ -22,6 +23,9 @@ namespace troupe::cluster {
 ///
 /// A heartbeat that does not name its receiver *vouches* for it. A node has *tenure* while a majority vouches for it, and
 /// only then serves its keys in memory. That ends before the others can declare it down, also if it is paused meanwhile.
+///
+/// An eviction is *unconfirmed* until a majority of the former voters knows it. Until then the evicted member counts as a vote
+/// against everything. Otherwise a cluster could shrink step by step, while those that it has evicted still form a majority.
 ///
 /// This is no consensus on who the voters are. Stored keys and singletons do not depend on it: the fencing numbers of the
 /// store exclude two writers.
@@ -98,7 +102,9 @@ class membership {
   void come_up();
   void update_majority();
   void update_accusation(member& suspect);
-  void declare_down(member& suspect);
+  void declare_down(member& suspect, bool is_confirmed);
+  /// `barred` are those that the store has just barred for good.
+  void confirm_evictions(const std::vector<voter_id>& barred);
   /// As `counter` would count them. If that is another member, this node does not count.
   [[nodiscard]] vote count_votes(const member& counter, const opinion& agrees);
   [[nodiscard]] bool has_majority_without_self(const member& peer);

@@ -153,6 +153,42 @@ TEST_F(owners, a_node_that_joins_a_minority_does_not_make_it_a_second_majority) 
   EXPECT_EQ(count_at(1, 1), "unavailable");
 }
 
+class owners_of_which_one_misses_an_eviction : public owners {
+ protected:
+  /// Node 0 evicts node 1 with the vote of node 2, which is cut off just before it would hear of that.
+  void SetUp() override {
+    start_with(3);
+    nodes.isolate({1});
+    wait(2s);
+    world.network.cut(0, 2);
+    ASSERT_TRUE(nodes.run_until([&] { return states(0) == "up down up"; }, 3s));
+    nodes.isolate({2});
+    wait(10s);
+  }
+};
+
+TEST_F(owners_of_which_one_misses_an_eviction, do_not_shrink_to_the_one_that_knows_it) {
+  EXPECT_EQ(states(0), "up down suspect");
+  EXPECT_EQ(count_at(0, 0), "unavailable");
+  world.network.heal();
+  EXPECT_TRUE(come_to_agree());
+  EXPECT_EQ(count_at(0, 0, 5s), "2");
+}
+
+TEST_F(owners_of_which_one_misses_an_eviction, go_on_when_an_operator_removes_it) {
+  on(0, [](cluster_state& state) { EXPECT_FALSE(state.remove("node-2")); });
+  EXPECT_EQ(count_at(0, 0, 5s), "2");
+}
+
+TEST_F(owners, shrink_to_one_if_each_eviction_is_known_before_the_next_loss) {
+  start_with(3);
+  nodes.kill(1);
+  wait(5s);
+  nodes.kill(2);
+  EXPECT_EQ(count_for(5s, 0), 0);
+  EXPECT_EQ(states(0), "up down down");
+}
+
 TEST_F(owners, one_of_two_lost_nodes_of_three_restores_the_majority_by_its_restart) {
   start_with(3, 3);
   nodes.kill(0);
@@ -452,6 +488,8 @@ class drawn_splits : public cluster_fixture, public testing::WithParamInterface<
 };
 // Members return together with others that are down, and do not know it yet, or just before a further cut.
 INSTANTIATE_TEST_SUITE_P(returns, drawn_splits, testing::Values(111U, 237U, 318U, 885U));
+// The cluster shrinks step by step, and then those meet that it has evicted.
+INSTANTIATE_TEST_SUITE_P(shrinks, drawn_splits, testing::Values(1490U, 1701U));
 INSTANTIATE_TEST_SUITE_P(seed, drawn_splits, testing::Range(0U, sample_size(16, 2000)));
 
 TEST_P(drawn_splits, never_give_a_key_two_owners) {
