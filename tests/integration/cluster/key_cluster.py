@@ -132,6 +132,42 @@ class Cluster:
         return len(self.call_each(service, dict.fromkeys(expected, 0)).items() - expected.items())
 
 
+class Deposits:
+    """While it is entered, a client adds to entities in memory, and repeats nothing. At its end all of them are read.
+
+    Each deposit has an octal digit of its key's balance to itself, so one with an unknown outcome cannot hide a loss."""
+    KEYS, DIGITS = 10, 20
+
+    def __init__(self, cluster, report):
+        self.cluster, self.report = cluster, report
+        self.confirmed, self.ending = [], threading.Event()
+
+    def __enter__(self):
+        self.task = concurrent.futures.ThreadPoolExecutor(1).submit(self.work, random.Random(random.random()))
+        return self
+
+    def __exit__(self, failure, *_):
+        self.ending.set()
+        if failure:
+            return
+        self.task.result()
+        balances = self.cluster.call_each("carts", {key: 0 for key, _ in self.confirmed})
+        effects = [balances[key] // amount % 8 for key, amount in self.confirmed]
+        # A repetition is no failure, since members of 0.7.0 repeat a call whose node is lost.
+        lost, repeated = effects.count(0), sum(count > 1 for count in effects)
+        self.report.check(bool(effects) and lost == 0,
+                          f"{lost} of {len(effects)} confirmed changes in memory are lost; {repeated} were repeated")
+
+    def work(self, rng):
+        for turn in itertools.count():
+            if self.ending.wait(0.2):
+                return
+            generation, digit = divmod(turn, self.DIGITS)
+            amounts = {f"basket-{generation}-{number}": 8 ** digit for number in range(self.KEYS)}
+            outcomes, _ = rng.choice(self.cluster.members).call("carts", amounts, 2000)
+            self.confirmed += [(key, amounts[key]) for key, text in outcomes.items() if text.isdigit()]
+
+
 class Clients:
     """While it is entered, eight clients deposit, withdraw and read. At its end all accounts are read."""
     COUNT = 8

@@ -10,9 +10,12 @@
   shop        its books agree after bursts, kills, a deploy and its rollback, and nothing stays pending
   kafka       stored keys count each record of a topic once, although members are killed
 
+With --defaults, upgrade and rollback run on loopback without TLS, on the default store that all programs of 0.7.0 share.
+
 `./dev check key_histories failover key_restarts key_counts shop` runs them all. After a failure the logs are kept."""
 import argparse
 import collections
+import functools
 import os
 import pathlib
 import random
@@ -23,7 +26,8 @@ import tempfile
 import time
 import types
 
-from key_cluster import Clients, Cluster
+from default_bed import DefaultBed
+from key_cluster import Clients, Cluster, Deposits
 from main import Report
 from shop_trials import lose_commits, run_shop, upgrade_and_roll_back
 from testbed import DATABASE_ADDRESS, Host, Testbed, enter_own_namespaces, wait_for
@@ -135,7 +139,7 @@ def upgrade_stopped(cluster, _report):
 
 def upgrade_rolling(cluster, report):
     carts = cluster.call_each("carts", {f"cart-{number}": number + 1 for number in range(1000)})
-    with Clients(cluster, retries=False) as clients:
+    with Deposits(cluster, report), Clients(cluster, retries=False) as clients:
         for index in range(3):
             clients.wait_for_responses(60)
             cluster.replace(index)
@@ -147,9 +151,13 @@ def upgrade_rolling(cluster, report):
     return ended
 
 
+def has_states(cluster, states_by_service):
+    return not any(cluster.count_differences(service, states) for service, states in states_by_service.items())
+
+
 def upgrade(bed, arguments, report):
     old_node = old_node_of(arguments)
-    cluster = Cluster(bed, three_hosts())
+    cluster = Cluster(bed, bed.hosts if arguments.defaults else three_hosts())
     for replace_nodes in upgrade_stopped, upgrade_rolling:  # Each returns a time at which no old node was left.
         print(replace_nodes.__name__)
         cluster.start_all(old_node)
@@ -166,12 +174,20 @@ def upgrade(bed, arguments, report):
         inherited = sum(delay > elapsed_ms for delay in delays_ms.values())
         report.check(wrong == 0 and inherited > 0,
                      f"{wrong} of {len(delays_ms)} timers did not ring once; {inherited} were due after the last old node")
+        if arguments.defaults:
+            balances |= cluster.call_each("accounts", dict.fromkeys(Clients.KEYS, 0))
         cluster.stop_all()
+        if arguments.defaults:
+            stored = {"accounts": balances, "reminders": dict.fromkeys(delays_ms, 1)}
+            bed.reopen(cluster, old_node, "empty", functools.partial(has_states, cluster, stored), report)
         bed.database.clear()
 
 
 def rollback(bed, arguments, report):
-    upgrade_and_roll_back(bed, three_hosts(), old_node_of(arguments), report)
+    old_node = old_node_of(arguments)
+    closed = upgrade_and_roll_back(bed, bed.hosts if arguments.defaults else three_hosts(), old_node, report)
+    if arguments.defaults:
+        bed.reopen(closed.cluster, old_node, "shop-1", lambda: set(closed.books()) == {sum(closed.orders)}, report)
 
 
 def shop(bed, arguments, report):
@@ -233,12 +249,15 @@ def main():
         parser.add_argument(f"--{name}", type=int, default=default, help=f"({default})")
     parser.add_argument("--unprotected", action="store_true",
                         help="expect a violation: faults without idempotency keys, failover to an asynchronous standby")
+    parser.add_argument("--defaults", action="store_true", help="upgrade or rollback on loopback, with the default store")
     parser.add_argument("--pipelined", action="store_true", help="the stored keys have `pipelined_commits`")
     parser.add_argument("--recovery", choices=["empty", "store"], default="empty", help="of the keys after the restart")
     parser.add_argument("--old", type=pathlib.Path, default=os.environ.get("TROUPE_RELEASED_BIN") or None,
                         help="the folder with key_test_node of the last release (TROUPE_RELEASED_BIN); else it is built")
     parser.add_argument("--program-folder", type=pathlib.Path, default=ROOT / "build/release/bin")
     arguments = parser.parse_args()
+    if arguments.defaults and arguments.trial not in ("upgrade", "rollback"):
+        parser.error("--defaults is only for upgrade and rollback")
     enter_own_namespaces()
     if arguments.pipelined:
         os.environ["PIPELINED_COMMITS"] = "1"
@@ -247,7 +266,7 @@ def main():
     folder.chmod(0o711)
     print(f"{arguments.trial}, seed {arguments.seed}; the logs are in {folder}", flush=True)
     report = Report(has_time_limits=False)
-    bed = Testbed(folder, arguments.program_folder.resolve())
+    bed = (DefaultBed if arguments.defaults else Testbed)(folder, arguments.program_folder.resolve())
     try:
         trials[arguments.trial](bed, arguments, report)
     finally:

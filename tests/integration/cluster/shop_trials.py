@@ -7,7 +7,7 @@ import secrets
 import threading
 import time
 
-from key_cluster import Cluster
+from key_cluster import Cluster, Deposits
 from testbed import run, wait_for
 
 PURCHASE, SALE, RECEIPT, NOTICE, SUBSCRIPTION, STEPS = 0, 1, 3, 6, 7, 8
@@ -153,8 +153,8 @@ def lose_commits(bed, hosts, report):
 
 
 def upgrade_and_roll_back(bed, hosts, old_node, report):
-    """Each step meets a burst, so both releases take over backlogs and deliver to each other."""
-    with Shop(bed, hosts, old_node) as shop:
+    """Each step meets a burst, so both releases take over backlogs and deliver to each other. Returns the stopped shop."""
+    with Shop(bed, hosts, old_node) as shop, Deposits(shop.cluster, report):
         time.sleep(5)
         for program in None, old_node:
             for index in range(3):
@@ -165,3 +165,4 @@ def upgrade_and_roll_back(bed, hosts, old_node, report):
     shop.waiting = dict(shop.orders)  # The old release must recognize each of these as a retry.
     wait_for(lambda: shop.try_purchases() == 0, "each customer is served again")
     shop.close_books(report)
+    return shop
