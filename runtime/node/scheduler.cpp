@@ -40,6 +40,27 @@ class function_job final : public caf::ref_counted, public caf::resumable {
   std::function<void()> function_;
 };
 
+class sliced_job final : public caf::ref_counted, public caf::resumable {
+ public:
+  explicit sliced_job(std::shared_ptr<sliced_work> work) : work_(std::move(work)) {}
+  ~sliced_job() override {
+    while (resume(nullptr, 0) == resumable::resume_later) {
+    }
+  }
+
+  subtype_t subtype() const override { return function_object; }
+  resume_result resume(caf::execution_unit*, std::size_t) override {
+    if (work_ && work_->run_slice()) return resumable::resume_later;
+    work_.reset();
+    return resumable::done;
+  }
+  void intrusive_ptr_add_ref_impl() override { ref(); }
+  void intrusive_ptr_release_impl() override { deref(); }
+
+ private:
+  std::shared_ptr<sliced_work> work_;
+};
+
 /// The interface that CAF's `coordinator` and `worker` expect of a policy.
 class local_first : public caf::policy::unprofiled {
  public:
@@ -70,7 +91,7 @@ class local_first : public caf::policy::unprofiled {
   void resume_job_later(Worker* self, caf::resumable* job) {
     internal_enqueue(self, job);
   }
-  /// Runs actors itself, and returns only other jobs. For each job that it gets, CAF's worker makes a
+  /// Runs actors and sliced work itself, and returns only other jobs. For each job that it gets, CAF's worker makes a
   /// dynamic_cast and takes a lock of all threads, only to tell its logger the actor.
   template <class Worker>
   caf::resumable* dequeue(Worker* self) {
@@ -79,7 +100,9 @@ class local_first : public caf::policy::unprofiled {
     auto& queues = self->parent()->data().queues;
     for (;;) {
       caf::resumable* job = queues.next(self->id());
-      if (job->subtype() != caf::resumable::scheduled_actor) return job;
+      const caf::resumable::subtype_t kind = job->subtype();
+      if (kind != caf::resumable::scheduled_actor && kind != caf::resumable::function_object)
+        return job;
       if (job->resume(self, self->max_throughput()) == caf::resumable::resume_later) {
         queues.add_own(self->id(), job);
       } else {
@@ -167,6 +190,12 @@ void run_off_links(std::function<void()> function) {
 void run_on_pool(caf::actor_system& system, std::function<void()> function) {
   // The scheduler takes over the reference.
   system.scheduler().enqueue(caf::make_counted<function_job>(std::move(function)).release());
+}
+
+void run_on_pool(caf::actor_system& system, std::shared_ptr<sliced_work> work) {
+  caf::resumable* const job = caf::make_counted<sliced_job>(std::move(work)).release();
+  caf::execution_unit* const unit = current_unit(system);
+  unit != nullptr ? unit->exec_later(job) : system.scheduler().enqueue(job);
 }
 
 }  // namespace troupe::detail

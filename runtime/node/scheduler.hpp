@@ -1,8 +1,10 @@
 #pragma once
 
+#include <troupe/interface.hpp>
 #include <troupe/module/caf.hpp>
 
 #include <functional>
+#include <memory>
 
 namespace troupe::detail {
 
@@ -26,6 +28,16 @@ void run_off_links(std::function<void()> function);
 
 /// Calls the function exactly once, on the pool. It must not throw.
 void run_on_pool(caf::actor_system& system, std::function<void()> function);
+
+/// Work that lets other jobs have its thread now and then.
+class sliced_work : public interface {
+ public:
+  /// Returns whether it has more to do. It must not throw.
+  [[nodiscard]] virtual bool run_slice() = 0;
+};
+
+/// Runs slices until the work declines. Like an actor, it stays on the calling thread of the pool unless that is busy for long.
+void run_on_pool(caf::actor_system& system, std::shared_ptr<sliced_work> work);
 
 /// While it exists, the actors that this thread wakes go to idle threads, if there are any. No code of the program may run.
 class waking_idle_threads {

@@ -45,7 +45,7 @@ class watched_calls : public interface {
 /// Work that is too quick to read the clock or to wake other threads, and leaves both to the watchdog.
 class ticked_work : public interface {
  public:
-  /// Runs no code of the program. Returns whether it wants the next tick too.
+  /// Runs no handler. Returns whether it wants the next tick too.
   virtual bool tick(time_point now) = 0;
 };
 

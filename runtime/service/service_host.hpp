@@ -44,6 +44,8 @@ class service_host : public interface {
                                                              const caf::actor_addr& /*worker*/) {
     return nullptr;
   }
+  /// Whether `seam_of` may return one.
+  [[nodiscard]] virtual bool has_seams() const { return true; }
   /// A branch gets workers with these options. Only simulations need to know.
   virtual void note_workers(const std::string& /*branch*/, const service_options& /*options*/) {}
   /// Generates the ids that are missing.

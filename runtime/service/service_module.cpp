@@ -64,6 +64,7 @@ class threaded_host final : public service_host, public metrics_owner {
     if (work_) return work_->seam_of(path, worker);
     return agent_ != nullptr ? agent_->seam_of(path, {}) : nullptr;
   }
+  [[nodiscard]] bool has_seams() const override { return work_ || agent_ != nullptr; }
   void note_workers(const std::string& branch, const service_options& options) override {
     if (work_) work_->note_workers(branch, options);
     if (agent_ != nullptr) agent_->note_service(branch, options);

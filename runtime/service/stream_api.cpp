@@ -83,7 +83,7 @@ error chunk_writer::write(const any_value& chunk) const {
   const std::stop_callback on_cancel(attributes.cancel, interrupt_wait);
   const std::stop_callback on_stop(context_.stop(), interrupt_wait);
   time_point end = chunk_sink::end_of_wait(context_.now(), context_.deadline());
-  const task_scope* const in_node = handler_runner::scope_of(context_);
+  const task_scope* const in_node = scope_of(context_);
   if (in_node != nullptr && !is_taken->ready()) {
     if (error problem = in_node->host().check_blocking())
       return attributes.stream->may_run_ahead() ? error{} : problem;

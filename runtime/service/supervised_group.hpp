@@ -45,6 +45,14 @@ class local_keys;
 class process_hub;
 [[nodiscard]] std::shared_ptr<process_hub> make_process_hub();
 
+class loop_group;
+
+/// The loops that the entities of a node share. The first class that needs them makes them.
+struct node_loops {
+  std::once_flag is_made;
+  std::shared_ptr<loop_group> group;
+};
+
 /// What all groups of a node share.
 struct service_environment {
   std::shared_ptr<service_host> host;
@@ -61,6 +69,7 @@ struct service_environment {
   std::shared_ptr<std::atomic<int>> slow_starts = std::make_shared<std::atomic<int>>();
   std::shared_ptr<process_hub> processes = make_process_hub();
   std::shared_ptr<service_names> names = std::make_shared<service_names>();
+  std::shared_ptr<node_loops> loops = std::make_shared<node_loops>();
 };
 
 /// Whether the first incarnations of a new member's actors have started: no error, or the reason why

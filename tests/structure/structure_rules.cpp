@@ -87,7 +87,7 @@ bool outside_cli(std::string_view path) {
 bool must_not_sleep(std::string_view path) {
   if (path == "bench/calls/scaling.cpp") return false;  // A sleep emulates a core.
   return path != "runtime/service/fault_agent.cpp" && path != "runtime/shared/spin_lock.hpp" &&
-         path != "runtime/node/biased_lock.cpp";
+         path != "runtime/service/keys/loop_group.cpp";
 }
 bool everywhere(std::string_view) { return true; }
 

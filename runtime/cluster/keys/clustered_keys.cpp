@@ -134,7 +134,7 @@ std::unique_ptr<wire::KeyHold> key_hold_of(const detail::keyed_request& request)
   if (request.is_released || request.service.empty()) return nullptr;
   auto held = std::make_unique<wire::KeyHold>();
   held->set_service(request.service);
-  held->set_key(request.key);
+  held->set_key(request.key());
   held->set_serial(request.hold);
   return held;
 }

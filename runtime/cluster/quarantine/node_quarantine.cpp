@@ -91,7 +91,7 @@ class node_quarantine::screen final : public detail::request_screen {
     detail::fatal_mark mark{.request = job.id.value,
                             .is_timer = keyed != nullptr && keyed->is_timer};
     std::uint64_t target = mix(stable_hash(site_.service), stable_hash(site_.version));
-    if (keyed != nullptr) target = mix(target, stable_hash(keyed->key));
+    if (keyed != nullptr) target = mix(target, stable_hash(keyed->key()));
     if (mark.is_timer) target = mix(target, 1);
     if (has_injected_poison) target = mix(target, 2);
     const call_attributes& attributes = detail::or_defaults(job.attributes);

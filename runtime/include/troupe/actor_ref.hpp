@@ -51,8 +51,8 @@ template <class Response, class Responses>
 }
 
 template <class Response, class Responses>
-task<Response> choosing_task(planned_call call) {
-  co_return chosen<Response>(typed<Responses>(co_await awaited_call(call)));
+[[nodiscard]] result<Response> typed_and_chosen(any_result&& response) {
+  return chosen<Response>(typed<Responses>(std::move(response)));
 }
 
 /// A notice for `service_client::watch_key` that is made when its actor has ended.
@@ -127,11 +127,10 @@ class actor_ref {
   /// For `co_await`.
   template <class Message>
   auto call(Message&& message) const {
-    auto out =
-        detail::choosing_task<response<Message>, typename detail::handler_of<Worker>::response>(
-            plan(std::forward<Message>(message)));
-    out.frame()->is_call = true;
-    return out;
+    using responses = typename detail::handler_of<Worker>::response;
+    return detail::call_task<response<Message>,
+                             &detail::typed_and_chosen<response<Message>, responses>>(
+        plan(std::forward<Message>(message)));
   }
   /// Blocks. `limit` is a time or a `call_context`.
   template <class Message, class Limit>

@@ -45,7 +45,7 @@ template <class Worker>
       keyed_worker<Worker> || !returns_state<Worker>,
       "`save` must return a serializable state that `restore` takes; an actor needs neither");
   return define_local_keys(name, options, codecs_of<service_of<Worker>>(), std::move(make),
-                           &typed_worker<Worker>::suspends, keyed_worker<Worker>,
+                           &entity_handlers<Worker>::suspends, keyed_worker<Worker>,
                            class_of<Worker>());
 }
 

@@ -97,7 +97,7 @@ class cluster_handle {
   template <keyed_worker Worker, class Make = detail::construct<Worker>>
   auto add_keyed(const std::string& name, const keyed_options& settings = {}, Make make = {}) {
     add_keyed_service(name, settings, codecs_for<Worker>(), factory_for<Worker>(std::move(make)),
-                      &detail::typed_worker<Worker>::suspends, detail::declares_requests<Worker>,
+                      &detail::entity_handlers<Worker>::suspends, detail::declares_requests<Worker>,
                       detail::class_of<Worker>());
     return added_handle<Worker, keyed_service<Worker>>(name);
   }

@@ -177,17 +177,6 @@ class any_worker : public interface {
   }
 };
 
-/// One run of a handler that responds before it returns. It gets only what it asks for.
-class immediate_run : public interface {
- public:
-  enum class outcome : std::uint8_t { succeeded, failed, not_run };
-
-  [[nodiscard]] virtual call_context& context() = 0;
-
-  any_value* response = nullptr;  // null for a send
-  error failure;
-};
-
 template <class Handler>
 inline constexpr bool may_suspend = Handler::is_coroutine || Handler::responds_later;
 
@@ -198,40 +187,6 @@ template <class Handler>
     return std::move(const_cast<typename Handler::argument&>(request));
   } else {
     return request;
-  }
-}
-
-/// Like `run_handler`, but it leaves a handler alone that may respond later.
-template <class Handler, class Response = typename Handler::outcome, class Worker>
-immediate_run::outcome run_handler_at_once([[maybe_unused]] Worker& worker,
-                                           [[maybe_unused]] const typename Handler::argument& request,
-                                           [[maybe_unused]] immediate_run& run) {
-  if constexpr (may_suspend<Handler> || Handler::takes_batches) {
-    return immediate_run::outcome::not_run;
-  } else {
-    using value = typename Handler::outcome;
-    const auto call = [&]() -> decltype(auto) {
-      if constexpr (Handler::takes_context) {
-        return worker(argument_for<Handler>(request), run.context());
-      } else {
-        return worker(argument_for<Handler>(request));
-      }
-    };
-    const auto succeed = [&](auto&& returned) {
-      if (run.response != nullptr) *run.response = std::make_shared<Response>(std::move(returned));
-      return immediate_run::outcome::succeeded;
-    };
-    if constexpr (std::is_void_v<typename Handler::return_type>) {
-      call();
-      return succeed(success{});
-    } else if constexpr (std::is_same_v<std::remove_cv_t<typename Handler::return_type>, value>) {
-      return succeed(call());
-    } else {
-      result<value> returned = call();
-      if (returned) return succeed(*returned);
-      run.failure = std::move(returned).error();
-      return immediate_run::outcome::failed;
-    }
   }
 }
 
@@ -286,7 +241,12 @@ template <class Handler>
 template <class Response, class Value>
 [[nodiscard]] any_result as_response(result<Value>&& outcome) {
   if (!outcome) return std::move(outcome).error();
-  return any_value(std::make_shared<Response>(*std::move(outcome)));
+  return any_value(make_transient<Response>(*std::move(outcome)));
+}
+
+template <class Response, class Value>
+[[nodiscard]] any_result converted_to(any_result response) {
+  return as_response<Response>(typed<Value>(std::move(response)));
 }
 
 /// Calls the operator with the signature `Handler`. `content` keeps the request alive.
@@ -322,9 +282,6 @@ std::optional<any_result> run_handler(Worker& worker, task_set& tasks,
   }
 }
 
-/// Marks the worker of a key.
-struct for_one_key {};
-
 template <class Worker>
 constexpr void check_leaves_requests() {
   static_assert(!handler_of<Worker>::takes_over,
@@ -338,22 +295,6 @@ class typed_worker final : public any_worker {
   template <class Make, class Argument>
   typed_worker(Make& make, Argument& argument) : worker_(make(argument)) {
     check_leaves_requests<Worker>();
-  }
-  template <class Make>
-  typed_worker(for_one_key /*mark*/, const Make& make, const std::string& key)
-      : worker_(make(key)) {}
-
-  [[nodiscard]] Worker& worker() noexcept { return worker_; }
-  [[nodiscard]] bool has_open_tasks() const noexcept { return !tasks_.empty(); }
-  void drop_tasks() { std::ignore = std::exchange(tasks_, {}); }
-  [[nodiscard]] static bool only_reads(const any_value& /*content*/) noexcept { return false; }
-  [[nodiscard]] static bool suspends(const void* /*request*/) noexcept {
-    return may_suspend<handler>;
-  }
-
-  [[nodiscard]] immediate_run::outcome handle_at_once(const void* request, immediate_run& run) {
-    return run_handler_at_once<handler>(
-        worker_, *static_cast<const typename handler::argument*>(request), run);
   }
 
   [[nodiscard]] std::optional<any_result> handle(const any_value& content, call_context& context,

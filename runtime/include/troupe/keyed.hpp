@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/codec.hpp>
+#include <troupe/entity_handlers.hpp>
 #include <troupe/handler.hpp>
 #include <troupe/key_timers.hpp>
 #include <troupe/requests.hpp>
@@ -122,26 +123,29 @@ struct request_from<one_of<Message...>> {
 };
 
 /// What one request does to its key besides changing the worker.
-struct key_session : key_lifetime {
-  std::string key;
+struct key_session : interface, key_lifetime {
+  /// See `key_context::release`. It is called once at most, and only with `may_release`.
+  virtual void release() {}
+
+  const std::string* key = nullptr;
+  worker_scope* scope = nullptr;
   request_maker make_request = nullptr;
   std::string (*encode)(const any_value&) =
       nullptr;  // for timers; null if the key stays on its node
   std::uint32_t max_timers = 0;
-  key_timers timers = {};
-  std::function<void()> release = {};  // empty for the request of a timer
+  bool may_release = false;
   bool is_erased = false;
   bool is_released = false;
+  key_timers timers = {};
   std::vector<key_send> sends = {};
 };
 
-class any_keyed_worker : public any_worker {
+/// The object of an entity, whose types are not visible to the runtime.
+class any_keyed_worker : public interface {
  public:
-  /// In place of `handle`, unless the handler of this request may respond later.
-  [[nodiscard]] virtual immediate_run::outcome handle_at_once(const void* request,
-                                                              immediate_run& run) = 0;
-  [[nodiscard]] virtual bool has_open_tasks() const = 0;
-  [[nodiscard]] virtual bool only_reads(const any_value& request) const = 0;
+  /// Calls the handler of this request. Passes on its exception.
+  [[nodiscard]] virtual handler_turn::outcome run(const void* request, handler_turn& turn) = 0;
+  [[nodiscard]] virtual bool only_reads(const void* request) const = 0;
   [[nodiscard]] virtual request_maker maker_of_requests() const = 0;
   [[nodiscard]] virtual std::string save() = 0;
   virtual void restore(const std::string& bytes) = 0;
@@ -151,8 +155,6 @@ class any_keyed_worker : public any_worker {
   /// These run the hooks of its class, if it has them.
   virtual void start(const actor_start& /*event*/, call_context& /*context*/) {}
   virtual void end(const actor_end& /*event*/, call_context& /*context*/) {}
-  /// Destroys its suspended coroutines.
-  virtual void drop_tasks() {}
 };
 
 /// What the runtime knows of the class of a keyed service.
@@ -160,7 +162,8 @@ struct keyed_class {
   const std::type_info* type = nullptr;
   bool has_start_hook = false;
   bool has_end_hook = false;
-  bool takes_over = false;  // of some message
+  bool takes_over = false;   // of some message
+  bool may_suspend = false;  // likewise
   std::optional<failure_policy> on_failure = {};
 };
 
@@ -210,6 +213,7 @@ template <class Worker>
           .has_start_hook = check_hook<Worker, actor_start>(),
           .has_end_hook = check_hook<Worker, actor_end>(),
           .takes_over = handler_of<Worker>::takes_over,
+          .may_suspend = may_suspend<handler_of<Worker>>,
           .on_failure = declared_policy<Worker>()};
 }
 
@@ -229,40 +233,34 @@ template <service_worker Worker, bool Travels = true>
 class typed_keyed_worker final : public any_keyed_worker {
  public:
   template <class Make>
-  typed_keyed_worker(const Make& make, const std::string& key) : typed_({}, make, key) {}
+  typed_keyed_worker(const Make& make, const std::string& key) : worker_(make(key)) {}
 
-  [[nodiscard]] std::optional<any_result> handle(const any_value& request, call_context& context,
-                                                 const make_late_response& later) override {
-    return typed_.handle(request, context, later);
+  [[nodiscard]] handler_turn::outcome run(const void* request, handler_turn& turn) override {
+    return entity_handlers<Worker>::run(worker_, request, turn);
   }
-  [[nodiscard]] immediate_run::outcome handle_at_once(const void* request,
-                                                      immediate_run& run) override {
-    return typed_.handle_at_once(request, run);
-  }
-  [[nodiscard]] bool has_open_tasks() const override { return typed_.has_open_tasks(); }
-  [[nodiscard]] bool only_reads(const any_value& request) const override {
-    return typed_worker<Worker>::only_reads(request);
+  [[nodiscard]] bool only_reads(const void* request) const override {
+    return entity_handlers<Worker>::only_reads(request);
   }
   [[nodiscard]] request_maker maker_of_requests() const override {
     return &request_from<typename handler_of<Worker>::request>::make;
   }
   [[nodiscard]] std::string save() override {
     if constexpr (Travels) {
-      std::string bytes = serialize_state(typed_.worker().save());
+      std::string bytes = serialize_state(worker_.save());
       if (with_foreign_fields_) {
-        carry_foreign_fields<decltype(typed_.worker().save())>(*with_foreign_fields_, bytes);
+        carry_foreign_fields<decltype(worker_.save())>(*with_foreign_fields_, bytes);
         *with_foreign_fields_ = bytes;
       }
       return bytes;
     } else if constexpr (keyed_worker<Worker>) {
-      return serialize(typed_.worker().save());
+      return serialize(worker_.save());
     } else {
       return {};
     }
   }
   void restore([[maybe_unused]] const std::string& bytes) override {
     if constexpr (keyed_worker<Worker>) {
-      using state = decltype(typed_.worker().save());
+      using state = decltype(worker_.save());
       std::optional<std::string> repaired;
       if constexpr (Travels) {
         check_wire_types<state>(bytes);
@@ -273,28 +271,27 @@ class typed_keyed_worker final : public any_keyed_worker {
       auto saved = deserialize<state>(repaired ? *repaired : bytes);
       if (!saved)
         throw std::runtime_error("the saved state of the key is not what `restore` takes");
-      typed_.worker().restore(*std::move(saved));
+      worker_.restore(*std::move(saved));
     }
   }
   [[nodiscard]] bool keeps_fields_of([[maybe_unused]] const std::string& stored,
                                      [[maybe_unused]] const std::string& saved) override {
     if constexpr (Travels) {
-      return keeps_fields<decltype(typed_.worker().save())>(stored, saved);
+      return keeps_fields<decltype(worker_.save())>(stored, saved);
     } else {
       return true;
     }
   }
   void start(const actor_start& event, call_context& context) override { run_hook(event, context); }
   void end(const actor_end& event, call_context& context) override { run_hook(event, context); }
-  void drop_tasks() override { typed_.drop_tasks(); }
 
  private:
   template <class Event>
   void run_hook([[maybe_unused]] const Event& event, [[maybe_unused]] call_context& context) {
-    if constexpr (has_hook<Worker, Event>) typed_.worker()(event, context);
+    if constexpr (has_hook<Worker, Event>) worker_(event, context);
   }
 
-  typed_worker<Worker> typed_;
+  Worker worker_;
   // Its latest state, if it was restored from one with fields of another release.
   [[no_unique_address]] std::conditional_t<Travels, std::unique_ptr<std::string>, std::false_type>
       with_foreign_fields_;
@@ -312,7 +309,7 @@ class key_context {
   /// Throws std::logic_error if the worker is not keyed.
   explicit key_context(const call_context& context);
 
-  [[nodiscard]] const std::string& name() const noexcept { return session_->key; }
+  [[nodiscard]] const std::string& name() const noexcept { return *session_->key; }
 
   /// Deletes the worker, its timers and its stored state. The next request finds a new key, unless the actor was spawned.
   void erase() const noexcept { session_->is_erased = true; }
@@ -366,7 +363,6 @@ class key_context {
                  const detail::any_value& message, bool repeats = false) const;
 
   std::shared_ptr<detail::key_session> session_;
-  std::shared_ptr<detail::worker_scope> scope_;
 };
 
 [[nodiscard]] inline key_context this_key(const call_context& context) {

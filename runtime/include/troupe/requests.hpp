@@ -158,6 +158,7 @@ struct all_handlers<Worker, one_of<Message...>> {
   static constexpr bool takes_context = (handler_for<Worker, Message>::takes_context || ...);
   static constexpr bool is_coroutine = (handler_for<Worker, Message>::is_coroutine || ...);
   static constexpr bool takes_over = (handler_for<Worker, Message>::takes_over || ...);
+  static constexpr bool responds_later = (handler_for<Worker, Message>::responds_later || ...);
   [[maybe_unused]] static constexpr std::array are_const{handler_for<Worker, Message>::is_const...};
   [[maybe_unused]] static constexpr std::array suspend{
       may_suspend<handler_for<Worker, Message>>...};
@@ -181,26 +182,6 @@ class typed_worker<Worker> final : public any_worker {
     static_assert(!has_hook<Worker, actor_start> && !has_hook<Worker, actor_end>,
                   "only keys have hooks: add this class with add_keyed or add_spawned");
   }
-  template <class Make>
-  typed_worker(for_one_key /*mark*/, const Make& make, const std::string& key)
-      : worker_(make(key)) {}
-
-  [[nodiscard]] Worker& worker() noexcept { return worker_; }
-  [[nodiscard]] bool has_open_tasks() const noexcept { return !tasks_.empty(); }
-  void drop_tasks() { std::ignore = std::exchange(tasks_, {}); }
-  [[nodiscard]] static bool only_reads(const any_value& content) noexcept {
-    return all_handlers<Worker>::are_const[message_in(content.get()).index()];
-  }
-  [[nodiscard]] static bool suspends(const void* request) noexcept {
-    return all_handlers<Worker>::suspend[message_in(request).index()];
-  }
-
-  [[nodiscard]] immediate_run::outcome handle_at_once(const void* request, immediate_run& run) {
-    const auto call = [&]<class Message>(const Message& message) {
-      return run_handler_at_once<handler_for<Worker, Message>, responses>(worker_, message, run);
-    };
-    return std::visit(call, message_in(request));
-  }
 
   [[nodiscard]] std::optional<any_result> handle(const any_value& content, call_context& context,
                                                  const make_late_response& later) override {
@@ -208,25 +189,18 @@ class typed_worker<Worker> final : public any_worker {
       using handler = handler_for<Worker, Message>;
       if constexpr (handler::responds_later) {
         return run_handler<handler>(worker_, tasks_, message, content, context, [&] {
-          return std::make_shared<converted_response>(later(), &wrap<typename handler::outcome>);
+          return std::make_shared<converted_response>(
+              later(), &converted_to<responses, typename handler::outcome>);
         });
       } else {
         return run_handler<handler, responses>(worker_, tasks_, message, content, context, later);
       }
     };
-    return std::visit(run, message_in(content.get()));
+    return std::visit(run, static_cast<const typename Worker::requests*>(content.get())->value);
   }
 
  private:
   using responses = typename all_handlers<Worker>::response;
-
-  static const auto& message_in(const void* request) {
-    return static_cast<const typename Worker::requests*>(request)->value;
-  }
-  template <class Value>
-  static any_result wrap(any_result response) {
-    return as_response<responses>(typed<Value>(std::move(response)));
-  }
 
   Worker worker_;
   task_set tasks_;  // Their frames refer to the worker.

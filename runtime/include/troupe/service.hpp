@@ -58,7 +58,7 @@ inline constexpr value_operations operations_of{
                void* storage) noexcept { ::new (storage) T(std::move(*static_cast<T*>(from))); },
     .destroy = [](void* value) noexcept { std::destroy_at(static_cast<T*>(value)); },
     .share = [](void* from) -> any_value {
-      return std::make_shared<T>(std::move(*static_cast<T*>(from)));
+      return make_transient<T>(std::move(*static_cast<T*>(from)));
     }};
 
 template <class T>
@@ -114,7 +114,7 @@ class service_client : public interface {
   [[nodiscard]] virtual std::shared_ptr<service_client> by_routing_key() const { return nullptr; }
   /// It is empty unless this is the client of a key.
   [[nodiscard]] virtual std::string_view key_name() const { return {}; }
-  /// Sends a call for which `frame` waits, and resumes that as `awaited_call` does. Returns null to leave it to `send`.
+  /// Sends a call for which `frame` waits, and resumes that with the response. Returns null to leave it to `send`.
   [[nodiscard]] virtual std::shared_ptr<suspension::state> send_awaited(planned_call& /*call*/,
                                                                         task_frame& /*frame*/) {
     return nullptr;
@@ -214,9 +214,32 @@ template <class Response, class AnyResult = any_result>
           .origin = context.nested_origin(waits)};
 }
 
-template <class Response>
-task<Response> call_task(planned_call call) {
-  co_return typed<Response>(co_await awaited_call(call));
+/// The frame of a task that is one call. `Convert` gives its response its type.
+template <class Response, result<Response> (*Convert)(any_result&&)>
+class call_frame final : public task_value<Response> {
+ public:
+  explicit call_frame(planned_call&& plan) noexcept : wait_(std::move(plan), operations) {
+    this->call = &wait_;
+  }
+
+ private:
+  static void store(task_frame& frame, any_result&& response) {
+    static_cast<call_frame&>(frame).value.emplace(Convert(std::move(response)));
+  }
+  static void destroy_frame(task_frame& frame) noexcept {
+    call_frame* const own = &static_cast<call_frame&>(frame);
+    std::destroy_at(own);
+    spare_allocator<call_frame>::deallocate(own, 1);
+  }
+  static constexpr awaited_call::operations operations{&store, &destroy_frame};
+
+  awaited_call wait_;
+};
+
+template <class Response, result<Response> (*Convert)(any_result&&) = &typed<Response>>
+task<Response> call_task(planned_call&& call) {
+  using frame = call_frame<Response, Convert>;
+  return task<Response>(std::construct_at(spare_allocator<frame>::allocate(1), std::move(call)));
 }
 
 }  // namespace detail
@@ -359,10 +382,7 @@ class service {
 
  private:
   task<Response> task_of(Request request) const {
-    auto out =
-        detail::call_task<Response>({client_, detail::to_any(std::move(request)), attributes_});
-    out.frame()->is_call = true;
-    return out;
+    return detail::call_task<Response>({client_, detail::to_any(std::move(request)), attributes_});
   }
 
   /// Moves from `request` and `done`.

@@ -70,22 +70,21 @@ class [[nodiscard]] task : public detail::awaitable {
   // The rest is for `co_await` and the runtime.
   template <class Promise>
   bool await_suspend(std::coroutine_handle<Promise> awaiting) {
-    detail::task_frame& parent = awaiting.promise();
-    return !frame_->start(parent.context(), [&parent] { parent.resume(); });
+    return !frame_->start_under(awaiting.promise());
   }
   result<value_type> await_resume() { return take(*frame_); }
 
   [[nodiscard]] detail::owned_frame& frame() noexcept { return frame_; }
   static result<value_type> take(detail::task_frame& ended) {
     if (ended.thrown) std::rethrow_exception(ended.thrown);
-    auto& value = static_cast<promise_type&>(ended).value;
-    if (!value) return ended.interruption;
+    auto& value = static_cast<detail::task_value<T>&>(ended).value;
+    if (!value) return *ended.interruption;
     return *std::move(value);
   }
+  /// Takes over the frame.
+  explicit task(detail::task_value<T>* frame) noexcept : frame_(frame) {}
 
  private:
-  explicit task(detail::task_frame* frame) : frame_(frame) {}
-
   detail::owned_frame frame_;
 };
 

@@ -22,11 +22,21 @@ struct awaitable {
   [[nodiscard]] static bool await_ready() noexcept { return false; }
 };
 
+class awaited_call;
 class awaited_sleep;
 
-/// The promise of a task.
+/// The state of a task: the promise of a coroutine, or one call.
 class task_frame {
  public:
+  /// Whom a task tells that it has ended. The function may destroy the frame.
+  struct continuation {
+    void (*call)(void* owner, task_frame& ended) = nullptr;
+    void* owner = nullptr;
+  };
+
+  // NOLINTNEXTLINE(misc-new-delete-overloads): the one with the size is its partner
+  [[nodiscard]] static void* operator new(std::size_t bytes);
+  static void operator delete(void* memory, std::size_t bytes) noexcept;
   [[nodiscard]] static std::suspend_always initial_suspend() noexcept { return {}; }
   [[nodiscard]] static std::suspend_always final_suspend() noexcept { return {}; }
   void unhandled_exception() noexcept { thrown = std::current_exception(); }
@@ -36,32 +46,37 @@ class task_frame {
   }
   static awaited_sleep await_transform(sleep_time time);
 
-  /// Returns true if the task has ended without a wait. Otherwise `on_end` is called later; it may
-  /// destroy the frame. `inherited` must outlive the frame.
-  [[nodiscard]] bool start(const call_context& inherited, std::function<void()>&& on_end);
+  /// Returns true if the task has ended without a wait. Otherwise `on_end` is called later. `inherited` must outlive the frame.
+  [[nodiscard]] bool start(const call_context& inherited, continuation on_end);
+  /// The same for a task that another one awaits.
+  [[nodiscard]] bool start_under(task_frame& parent);
   void resume();
   /// Ends the task where it waits.
   void interrupt(error reason);
+  void destroy() noexcept;
   [[nodiscard]] const call_context& context() const noexcept { return *context_; }
 
+  // It has one of these two.
   std::coroutine_handle<> handle;
+  awaited_call* call = nullptr;
+
   std::exception_ptr thrown;
-  error interruption;
+  std::unique_ptr<const error> interruption;
   std::optional<duration> max_time;  // see `task::within`
   bool is_shielded = false;
-  bool is_call = false;  // It awaits one `awaited_call` and nothing else, which applies `max_time`.
 
  private:
+  void derive_context();
   void run();
 
   const call_context* context_ = nullptr;
   std::unique_ptr<const call_context> own_context_;
-  std::function<void()> on_end_;
+  continuation on_end_;
   running_call call_;  // Each frame has its own, so that the spans of parallel tasks do not nest.
 };
 
 struct frame_deleter {
-  void operator()(task_frame* frame) const { std::coroutine_handle<>(frame->handle).destroy(); }
+  void operator()(task_frame* frame) const noexcept { frame->destroy(); }
 };
 using owned_frame = std::unique_ptr<task_frame, frame_deleter>;
 
@@ -120,20 +135,25 @@ struct planned_call {
   shared_attributes attributes;
 };
 
+/// The part of a task that is one call, and so needs no coroutine.
 class awaited_call : public suspension {
  public:
-  explicit awaited_call(planned_call& call) : call_(&call) {}
+  /// What needs the type of the response.
+  struct operations {
+    void (*store)(task_frame& frame, any_result&& response);
+    void (*destroy)(task_frame& frame) noexcept;
+  };
 
-  template <class Promise>
-  void await_suspend(std::coroutine_handle<Promise> awaiting) {
-    begin(awaiting.promise());
-  }
-  any_result&& await_resume() { return std::move(state_->response).value(); }
+  awaited_call(planned_call&& plan, const operations& typed) noexcept
+      : plan_(std::move(plan)), operations_(&typed) {}
+
+  void begin(task_frame& frame);
+  void finish(task_frame& frame) { operations_->store(frame, std::move(state_->response).value()); }
+  void destroy(task_frame& frame) const noexcept { operations_->destroy(frame); }
 
  private:
-  void begin(task_frame& frame);
-
-  planned_call* call_;
+  planned_call plan_;
+  const operations* operations_;
 };
 
 /// Waits until another library responds. `start` hands it the means.
@@ -185,7 +205,7 @@ class task_join : public awaitable {
   [[nodiscard]] bool count_end(task_frame& ended);
 
   bool (*wins_)(task_frame&);
-  std::vector<runner> children_;
+  std::vector<runner, spare_allocator<runner>> children_;
   std::size_t ended_ = 0;
   task_frame* parent_ = nullptr;
   task_frame* last_ = nullptr;
@@ -200,6 +220,8 @@ class task_set {
     std::shared_ptr<late_response> response;
     any_result (*take)(task_frame&) = nullptr;
     owned_frame frame = {};  // refers to the request and the context
+    task_set* owner = nullptr;
+    std::list<handler>::iterator own_position = {};
   };
   using position = std::list<handler>::iterator;
 
@@ -208,7 +230,6 @@ class task_set {
   }
   /// An exception of the handler leaves this function, or the one that resumes it.
   void start(position added);
-  [[nodiscard]] bool empty() const noexcept { return open_.empty(); }
 
  private:
   void finish(position ended);

@@ -8,6 +8,7 @@
 #include <troupe/log.hpp>
 #include <troupe/result.hpp>
 #include <troupe/rng.hpp>
+#include <troupe/spare_memory.hpp>
 #include <troupe/time_limit.hpp>
 #include <troupe/trace_span.hpp>
 
@@ -25,6 +26,7 @@ namespace troupe {
 class call_context;
 
 namespace detail {
+class task_scope;
 class worker_scope;
 
 /// Where a call comes from. Nested calls inherit `source` and `is_repeated`.
@@ -101,7 +103,7 @@ using any_result = result<any_value>;
 
 template <class T>
 [[nodiscard]] any_value to_any(T value) {
-  return std::make_shared<T>(std::move(value));  // not const, see `typed`
+  return make_transient<T>(std::move(value));  // not const, see `typed`
 }
 
 template <class T>
@@ -121,7 +123,7 @@ struct timer_order {
   worker_timers::function call = {};
 };
 
-/// What a worker's handlers can use. One object for each incarnation of a worker.
+/// What handlers can use. There is one object for each incarnation of a worker, and one for each open turn of an entity.
 class worker_scope : public interface {
  public:
   worker_scope(std::uint64_t seed, std::stop_token worker_stop, logger worker_log)
@@ -143,6 +145,8 @@ class worker_scope : public interface {
   virtual std::uint64_t start_timer(timer_order /*order*/) { return 0; }
   virtual void cancel_timer(std::uint64_t /*id*/) {}
   virtual void cancel_timers() {}
+  /// Null if no node has made it, as in the process of an isolated worker.
+  [[nodiscard]] virtual task_scope* as_task_scope() noexcept { return nullptr; }
 
   rng random;
   const std::stop_token stop;

@@ -85,21 +85,14 @@ void dispatcher::submit(std::shared_ptr<service_call>&& call) {
 
 std::size_t dispatcher::suspended_requests() const {
   const std::lock_guard hold(lock_);
-  std::size_t sum = 0;
+  std::size_t sum = unrouted_requests();
   for (const auto& queue : queues_) sum += queue->suspended;
-  return sum;
-}
-
-std::size_t dispatcher::count_unrouted() const {
-  const std::lock_guard hold(lock_);
-  std::size_t sum = 0;
-  for (const auto& queue : queues_) sum += queue->suspended_by_lane;
   return sum;
 }
 
 dispatcher::worker_summary dispatcher::summarize_workers() const {
   const std::lock_guard hold(lock_);
-  worker_summary summary;
+  worker_summary summary{.suspended = unrouted_requests()};
   for (const auto& queue : queues_) {
     if (queue->is_ejected) continue;
     summary.suspended += queue->suspended;

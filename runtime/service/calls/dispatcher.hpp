@@ -52,7 +52,7 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   void submit(std::shared_ptr<service_call>&& call);
   [[nodiscard]] std::size_t suspended_requests() const;
   /// Those of them that the lanes of keys have begun by themselves.
-  [[nodiscard]] std::size_t unrouted_requests() const { return has_keys_ ? count_unrouted() : 0; }
+  [[nodiscard]] std::size_t unrouted_requests() const { return has_keys_ ? count_unrouted_() : 0; }
   /// How many requests the present workers can have at a time. It follows their number.
   [[nodiscard]] std::uint64_t capacity() const noexcept {
     return capacity_.load(std::memory_order_relaxed);
@@ -80,8 +80,11 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   // For keys in memory, whose workers begin messages by themselves. With `routes`, the calling thread may execute the event
   // and callbacks at once. It must then be one of the pool, outside of any handler.
 
-  /// To be called before the router starts.
-  void serve_keys() noexcept { has_keys_ = true; }
+  /// To be called before the router starts. The function gives `unrouted_requests`, and takes no lock.
+  void serve_keys(std::function<std::size_t()> count_unrouted) noexcept {
+    count_unrouted_ = std::move(count_unrouted);
+    has_keys_ = true;
+  }
   /// Whether the router must see each call before a worker begins it.
   [[nodiscard]] bool needs_permits() const noexcept {
     return needs_permits_.load(std::memory_order_relaxed) ||
@@ -115,13 +118,12 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   void retire(worker_queue& queue);
   /// The attempts that the worker has not begun go to others.
   void remove(worker_queue& queue);
-  void record_later_work(worker_queue& queue, time_point start, time_point end) noexcept {
+  void record_later_work(compute_gate& gate, time_point start, time_point end) noexcept {
     later_work_.record(start, end);
-    queue.gate.record(start, end);
+    gate.record(start, end);
   }
 
  private:
-  [[nodiscard]] std::size_t count_unrouted() const;
   class transport;
   using lock = std::unique_lock<spin_lock>;
 
@@ -146,6 +148,7 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   const service_batch batch_options_;
   const std::shared_ptr<batch_metrics> batch_metrics_;  // null without batches
 
+  std::function<std::size_t()> count_unrouted_;
   bool has_keys_ = false;
   // Each message to a key reads these two, so they are not beside the lock.
   std::atomic<bool> needs_permits_ = true;

@@ -3,7 +3,6 @@
 #include <troupe/handler.hpp>
 
 #include <atomic>
-#include <map>
 #include <memory>
 #include <string>
 
@@ -24,7 +23,8 @@ struct envelope_holder {
 
 template <class Envelope>
 any_value enclose(const any_value& content, std::shared_ptr<const Envelope> envelope) {
-  return {content.get(), envelope_holder<Envelope>{std::move(envelope)}};
+  return {content.get(), envelope_holder<Envelope>{std::move(envelope)},
+          spare_allocator<std::byte>()};
 }
 
 /// Returns null for a value that an interceptor has made.
@@ -35,7 +35,9 @@ const Envelope* envelope_of(const any_value& content) {
 }
 
 struct key_envelope {
-  std::string key;
+  [[nodiscard]] const std::string& key() const noexcept { return *name; }
+
+  const std::string* name = nullptr;  // that of its cell, which the request keeps alive
   bool is_timer = false;
   // While a call to another key is open, or after one has failed, a failure counts for that key only.
   mutable std::atomic<bool> depends_on_key = false;
@@ -56,16 +58,9 @@ struct key_envelope {
 class isolating_worker : public any_worker {
  public:
   virtual void discard(std::uint64_t open_request_key) = 0;
-  /// Ends the handler, whose actor is stopped, and keeps the object. Has no effect on one that has ended.
-  virtual void abort(std::uint64_t open_request_key) = 0;
-
-  std::map<std::uint64_t, unconfirmed_state> unconfirmed;  // of its open requests, by their keys
-};
-
-struct suspended_handler {
-  std::weak_ptr<worker_scope> scope;
-  isolating_worker* runner = nullptr;  // It lives for as long as that scope runs functions.
-  std::uint64_t open_request_key = 0;
+  /// The state that the output of this open request must wait for, or null.
+  [[nodiscard]] virtual const unconfirmed_state* unconfirmed(
+      std::uint64_t open_request_key) const = 0;
 };
 
 /// The client of the key that handles this request, or null.
@@ -80,7 +75,7 @@ struct suspended_handler {
 /// The key whose handler this thread runs, if that needs no search to find its own handle.
 struct running_key {
   const key_lifetime* session = nullptr;
-  const std::shared_ptr<service_client>* client = nullptr;
+  service_client* client = nullptr;  // its cell
 };
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
 inline constinit thread_local running_key key_of_thread;

@@ -31,10 +31,10 @@ std::shared_ptr<const void> identity_of(const service_client* client) {
 
 /// Whether the running handler holds the key of `receiver`, whose mailbox then cannot shrink.
 bool holds_key_of(const service_client& receiver, const call_context& context) {
-  const task_scope* const scope = handler_runner::scope_of(context);
+  const task_scope* const scope = scope_of(context);
   if (scope == nullptr || !scope->self || !context.key()) return false;
   const auto& session = static_cast<const key_session&>(*context.key());
-  if (session.is_released || session.key != receiver.key_name()) return false;
+  if (session.is_released || *session.key != receiver.key_name()) return false;
   const std::shared_ptr<const void> service = identity_of(&receiver);
   return service && service == identity_of(scope->self->client().get());
 }
@@ -49,7 +49,7 @@ class occasional_yield : public suspension {
   bool await_suspend(std::coroutine_handle<Promise> awaiting) {
     const call_context& context = awaiting.promise().context();
     context_ = &context;
-    task_scope* const scope = handler_runner::scope_of(context);
+    task_scope* const scope = scope_of(context);
     if (scope == nullptr || ++scope->awaited_sends != 0) return false;
     state_ = std::make_shared<state>(awaiting.promise());
     scope->post(context.open_request_key(), [wait = state_] {
@@ -105,37 +105,35 @@ task<success> post_task(planned_call message) {
                                                             own_handle wanted,
                                                             const std::type_info& request,
                                                             const std::type_info& response) {
-  const task_scope* const scope = handler_runner::scope_of(context);
+  const task_scope* const scope = scope_of(context);
   if (scope == nullptr || !scope->self)
     throw std::logic_error("an isolated worker has no handle of its own");
   if (!scope->self->has_types(request, response))
     throw std::logic_error("this_actor and this_service need the class of the running handler");
   if (wanted == own_handle::keys && !context.key())
     throw std::logic_error("this_service is for the workers of `add_keyed`");
-  if (wanted == own_handle::actor && scope->own_keys && context.key() &&
-      context.key().get() == key_of_thread.session)
-    return *key_of_thread.client;
-  std::shared_ptr<service_client> client = scope->own_keys;
-  if (wanted == own_handle::actor && context.key()) {
-    client = client_of_own_key(context);
-  } else if (!client) {
-    client = scope->self->client();
+  const bool is_key = wanted == own_handle::actor && context.key();
+  std::shared_ptr<service_client> client;
+  if (is_key && scope->has_local_keys && context.key().get() == key_of_thread.session) {
+    client = static_cast<hosted_client*>(key_of_thread.client)->shared_self();
+  } else {
+    client = is_key ? client_of_own_key(context) : scope->self->client();
   }
   if (!client) client = missing_service();
   return client;
 }
 
 std::shared_ptr<service_client> client_of_own_key(const call_context& context) {
-  const task_scope* const scope = handler_runner::scope_of(context);
+  const task_scope* const scope = scope_of(context);
   if (scope == nullptr || !scope->self || !context.key()) return nullptr;
-  const auto keys = scope->own_keys ? scope->own_keys : scope->self->client();
-  return keys ? keys->client_of_key(static_cast<const key_session&>(*context.key()).key) : nullptr;
+  const auto keys = scope->self->client();
+  return keys ? keys->client_of_key(*static_cast<const key_session&>(*context.key()).key) : nullptr;
 }
 
 std::shared_ptr<service_client> client_by_name(const call_context& context, std::string_view name,
                                                const std::type_info& request,
                                                const std::type_info& response) {
-  const task_scope* const scope = handler_runner::scope_of(context);
+  const task_scope* const scope = scope_of(context);
   if (scope == nullptr || !scope->self)
     throw std::logic_error("an isolated worker cannot reach the services of its node");
   const std::shared_ptr<const own_service> found = scope->self->neighbours().find(name);

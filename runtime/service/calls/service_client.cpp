@@ -142,7 +142,7 @@ shared_attributes passed_on(const shared_attributes& attributes) {
 
 const std::string* key_of(const any_value& request) {
   const auto* const envelope = envelope_of<key_envelope>(request);
-  return envelope == nullptr ? nullptr : &envelope->key;
+  return envelope == nullptr ? nullptr : envelope->name;
 }
 
 void hosted_client::send(outgoing_request request, std::move_only_function<void(any_result)> done) {

@@ -102,7 +102,7 @@ found_client client_at(const service_names& services, std::string_view address,
 
 found_client client_at(const call_context& context, std::string_view address,
                        const service_codecs& codecs) {
-  const task_scope* const scope = handler_runner::scope_of(context);
+  const task_scope* const scope = scope_of(context);
   if (scope == nullptr || !scope->self)
     return error{errc::bad_input, "an isolated worker cannot reach the actors of its node"};
   return client_at(scope->self->neighbours(), address, codecs);

@@ -1,22 +1,28 @@
 #include "runtime/service/keys/in_place_run.hpp"
 
+#include "runtime/service/worker/handler_runner.hpp"
+
 namespace troupe::detail {
 
-inline in_place_run::outcome in_place_run::handle(any_keyed_worker& worker, key_cell& cell,
-                                                  key_message& message) {
-  cell_ = &cell;
-  worker_ = &worker;
-  message_ = &message;
-  return worker.handle_at_once(content_of(message), *this);
+in_place_run::~in_place_run() {
+  if (session_ != nullptr) turns_.leave(*session_);
 }
 
-in_place_run::outcome in_place_run::run(key_cell& cell, key_message& message, any_value* returned) {
+in_place_run::outcome in_place_run::run(key_cell& cell, key_message& message,
+                                        const request_times& times, bool may_have_timers,
+                                        any_value* returned) {
   response = returned;
   call_.ids = message.ids;
+  cell_ = &cell;
+  message_ = &message;
+  times_ = &times;
+  may_have_timers_ = may_have_timers;
+  const call_scope in_call(call_);
   try {
-    if (!cell.worker && !make_worker(cell, message)) [[unlikely]]
-      return outcome::not_run;
-    outcome reached = handle(*static_cast<any_keyed_worker*>(cell.worker.get()), cell, message);
+    if (!cell.worker) [[unlikely]]
+      make_worker(cell);
+    worker_ = static_cast<any_keyed_worker*>(cell.worker.get());
+    outcome reached = worker_->run(content_of(message), *this);
     if (has_context_) [[unlikely]]
       reached = end_session(cell, reached);
     if (reached == outcome::failed) [[unlikely]]
@@ -29,41 +35,35 @@ in_place_run::outcome in_place_run::run(key_cell& cell, key_message& message, an
   }
 }
 
-[[gnu::noinline]] bool in_place_run::make_worker(key_cell& cell, key_message& message) {
+[[gnu::noinline]] void in_place_run::make_worker(key_cell& cell) {
   const key_setup& setup = keys_.setup();
-  const bool has_hook = setup.worker().has_start_hook;
-  if (has_hook && setup.suspends(content_of(message))) return false;
   cell.worker = setup.runners.make(cell.name);
-  if (!has_hook) return true;
-  cell_ = &cell;
   worker_ = static_cast<any_keyed_worker*>(cell.worker.get());
-  message_ = &message;
-  worker_->start({}, context());
-  return true;
+  if (setup.worker().has_start_hook) worker_->start({}, context());
 }
 
-[[gnu::noinline]] void in_place_run::make_context() {
-  session_ = std::make_shared<running_session>(keys_.setup().runners, *worker_);
-  // The program may keep the session. It counts only while its handler runs.
-  if (saves_) {
-    session_->release = [this, own = session_.get()] {
-      if (key_of_thread.session == own) release_key();
-    };
-  }
-  context_.emplace(request_id{}, trace_id{}, time_point{}, runner_.shared_scope());
-  context_->set_key(session_);
+void in_place_run::open() { throw std::logic_error("a handler that suspends needs a record"); }
+
+std::shared_ptr<late_response> in_place_run::open_reply() {
+  open();
+  return nullptr;
 }
 
 [[gnu::hot]] call_context& in_place_run::context() {
+  if (std::exchange(has_context_, true)) return session_->context();  // A hook shares it with the handler.
+  if (session_ == nullptr) [[unlikely]] {
+    session_ = &turns_.take();
+    session_->make_request = worker_->maker_of_requests();
+    session_->max_timers = keys_.setup().runners.max_timers;
+    session_->may_release = saves_;
+    session_->borrower = this;
+  }
   key_cell& cell = *cell_;
-  if (!context_) make_context();
-  call_context& context =
-      *context_;  // NOLINT(bugprone-unchecked-optional-access): it was just made
-  if (std::exchange(has_context_, true)) return context;  // A hook shares it with the handler.
-  if (session_->key.size() != cell.name.size()) session_->key.resize(cell.name.size());
-  std::ranges::copy(cell.name, session_->key.begin());
-  context.reuse_for(message_->ids, deadline_, message_->attributes, *origin_);
-  key_of_thread = {session_.get(), saves_ ? &borrowed_ : &cell.self};
+  call_context& context = session_->context();
+  context.reuse_for(message_->ids, times_->deadline, message_->attributes, *times_->origin);
+  session_->key = &cell.name;
+  key_of_thread = {.session = session_, .client = &cell};
+  if (!may_have_timers_) return context;
   const std::lock_guard hold(cell.lock);
   if (cell.has_timers() && saves_) session_->timers = cell.extras->timers;
   if (cell.has_timers() && !saves_) session_->timers.swap(cell.extras->timers);
@@ -78,15 +78,16 @@ in_place_run::outcome in_place_run::run(key_cell& cell, key_message& message, an
   return has_sends ? outcome::failed : reached;
 }
 
-// The program may have copied the context, moved from it or assigned to it.
 inline void in_place_run::renew_session() {
   has_context_ = false;
   key_of_thread = {};
-  if (session_.use_count() == 2 && context_ && context_->key() == session_ &&
-      session_->sends.empty() && !session_->is_released)
+  if (session_->is_unshared() && session_->sends.empty() && !session_->is_released &&
+      !session_->is_over) {
+    session_->key = nullptr;
     return;
-  context_.reset();
-  session_.reset();
+  }
+  session_->borrower = nullptr;
+  turns_.leave(*std::exchange(session_, nullptr));
 }
 
 void in_place_run::apply_session(key_cell& cell) {
@@ -111,19 +112,21 @@ void in_place_run::apply_session(key_cell& cell) {
 }
 
 [[gnu::noinline]] in_place_run::outcome in_place_run::fail() {
-  failure_ = runner_.responses().failure(std::exchange(failure, {}));
+  failure_ = handler_failure(std::exchange(failure, {}));
   return outcome::failed;
+}
+
+[[gnu::noinline]] caf::error in_place_run::report_crash(request_id request) {
+  return report_isolated_crash(*setup_.scope, setup_.queue->path, request, crash_lines_);
 }
 
 // Handles the current exception.
 [[gnu::noinline]] in_place_run::outcome in_place_run::crash() {
-  failure_ = runner_.report_isolated_crash(call_.ids.request);
-  if (std::exchange(has_context_, false)) {
-    key_of_thread = {};
+  failure_ = report_crash(call_.ids.request);
+  if (has_context_) {
     session_->is_over = true;
     session_->timers.clear();
-    context_.reset();
-    session_.reset();
+    renew_session();
   }
   return outcome::failed;
 }
@@ -134,11 +137,11 @@ bool in_place_run::may_borrow(const key_cell& cell) const {
          owner->origin == keys_.setup().runners.origin;
 }
 
-[[gnu::hot, gnu::noinline]] in_place_run::outcome in_place_run::run_borrowed(key_cell& cell,
-                                                                             key_message& message,
-                                                                             time_point now,
-                                                                             bool& keeps_key) {
-  borrowed_ = cell.self;
+[[gnu::hot, gnu::noinline]] in_place_run::outcome in_place_run::run_borrowed(
+    key_cell& cell, key_message& message, const request_times& times, time_point now,
+    bool& keeps_key) {
+  if (borrowed_.get() != &cell) borrowed_ = cell.self;
+  may_have_timers_ = cell.has_timers();
   key_effects effects;
   std::shared_ptr<void> borrowed_worker = keys_.lifecycle().lend_to_lane(cell, this, now, effects);
   cell.lock.unlock();
@@ -146,10 +149,15 @@ bool in_place_run::may_borrow(const key_cell& cell) const {
   any_keyed_worker& worker = *static_cast<any_keyed_worker*>(borrowed_worker.get());
   response = nullptr;
   call_.ids = message.ids;
+  cell_ = &cell;
+  message_ = &message;
+  times_ = &times;
+  worker_ = &worker;
+  const call_scope in_call(call_);
   std::optional<std::string> bytes;
   outcome reached = outcome::failed;
   try {
-    reached = handle(worker, cell, message);
+    reached = worker.run(content_of(message), *this);
     if (has_context_ && session_->is_erased && !session_->is_released &&
         reached == outcome::succeeded)
       worker.end({}, context());
@@ -158,8 +166,7 @@ bool in_place_run::may_borrow(const key_cell& cell) const {
       reached = outcome::failed;
     }
     const bool ends_state = has_context_ && (session_->is_erased || session_->is_released);
-    if (reached == outcome::succeeded && !ends_state &&
-        !worker.only_reads(any_value(any_value(), content_of(message))))
+    if (reached == outcome::succeeded && !ends_state && !worker.only_reads(content_of(message)))
       bytes = worker.save();
     if (reached == outcome::failed) std::ignore = fail();
   } catch (...) {
@@ -181,7 +188,8 @@ inline bool in_place_run::end_borrow(key_cell& cell) const {
   return true;
 }
 
-void in_place_run::release_key() {
+void in_place_run::release_key(const key_session& session) {
+  if (key_of_thread.session != &session) return;
   cell_->lock.lock();
   end_borrow(*cell_) ? keys_.turns().leave(*cell_) : cell_->lock.unlock();
 }

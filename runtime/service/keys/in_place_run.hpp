@@ -1,47 +1,43 @@
 #pragma once
 
+#include "runtime/service/keys/lane_turn.hpp"
 #include "runtime/service/keys/local_keys.hpp"
-#include "runtime/service/keys/running_session.hpp"
-#include "runtime/service/worker/handler_runner.hpp"
 
 namespace troupe::detail {
 
 /// Runs a handler that responds at once, without a record of its request. Only a handler that takes a context gets one, and
 /// the next message uses that again unless the program has kept it.
 ///
-/// The state of a key without `save` stays in its cell. That of a key with `save` is borrowed for one send, so that the key
-/// keeps its bytes if the handler fails, and goes on without the handler if that hangs.
+/// The state of an entity without `save` stays in its cell. That of one with `save` is borrowed for one send, so that the
+/// entity keeps its bytes if the handler fails, and goes on without the handler if that hangs.
 ///
-/// Only the thread of one worker uses it, for a key that it has claimed.
-class in_place_run final : private immediate_run {
+/// Only its lane uses it, for an entity that it has claimed.
+class in_place_run final : private handler_turn {
  public:
-  using immediate_run::outcome;
-
-  /// Handlers run only while one of these exists. They all count as begun at `now`.
-  class series {
-   public:
-    series(in_place_run& owner, time_point now, time_point deadline, const call_origin& origin)
-        : running_(owner.runner_, now, deadline), in_call_(owner.call_) {
-      owner.deadline_ = deadline;
-      owner.origin_ = &origin;
-    }
-
-   private:
-    const handler_runner::running_handler running_;
-    const call_scope in_call_;
+  /// What the context of a message has beyond the message.
+  struct request_times {
+    time_point deadline;
+    const call_origin* origin = nullptr;
   };
 
-  in_place_run(local_keys& keys, handler_runner& runner)
-      : keys_(keys), runner_(runner), call_{{}, runner.shared_scope()->traces.get()} {}
+  in_place_run(local_keys& keys, turn_pool& turns, const lane_setup& setup)
+      : keys_(keys), turns_(turns), setup_(setup), call_{{}, setup.scope->traces.get()} {}
+  ~in_place_run() override;
+  in_place_run(const in_place_run&) = delete;
+  in_place_run& operator=(const in_place_run&) = delete;
 
-  /// For a key without `save`, and without its lock. `returned` is null for a send. After `failed`, `take_failure` must follow.
-  [[nodiscard]] outcome run(key_cell& cell, key_message& message, any_value* returned);
+  /// For an entity without `save`, and without its lock. `returned` is null for a send. After `failed`, `take_failure`
+  /// must follow.
+  [[nodiscard]] outcome run(key_cell& cell, key_message& message, const request_times& times,
+                            bool may_have_timers, any_value* returned);
 
-  /// Needs the lock of a key with `save`. Its first requests, and those after a failure or a rollout, need `key_runner`.
+  /// Needs the lock of an entity with `save`. Its first requests, and those after a failure or a rollout, need a `turn`.
   [[nodiscard]] bool may_borrow(const key_cell& cell) const;
-  /// Like `run`. It is called with the lock, and returns without it. `keeps_key` tells whether the key is still running.
-  [[nodiscard]] outcome run_borrowed(key_cell& cell, key_message& message, time_point now,
-                                     bool& keeps_key);
+  /// Like `run`. It is called with the lock, and returns without it. `keeps_key` tells whether the entity is still running.
+  [[nodiscard]] outcome run_borrowed(key_cell& cell, key_message& message,
+                                     const request_times& times, time_point now, bool& keeps_key);
+  /// The program may keep a session. It counts only while its handler runs.
+  void release_key(const key_session& session);
 
   /// The caller of `run_borrowed` may use the cell until it drops this.
   [[nodiscard]] std::shared_ptr<service_client> take_cell() noexcept {
@@ -49,40 +45,41 @@ class in_place_run final : private immediate_run {
   }
 
   [[nodiscard]] caf::error take_failure() { return std::exchange(failure_, {}); }
+  /// Logs the current exception, and returns the error by which the router knows that it has ended only its request.
+  [[nodiscard]] caf::error report_crash(request_id request);
 
  private:
   [[nodiscard]] call_context& context() override;
-  [[nodiscard]] outcome handle(any_keyed_worker& worker, key_cell& cell, key_message& message);
-  /// Returns false if the start hook must run with a handler that suspends.
-  [[nodiscard]] bool make_worker(key_cell& cell, key_message& message);
-  void make_context();
+  void open() override;
+  [[nodiscard]] std::shared_ptr<late_response> open_reply() override;
+  void make_worker(key_cell& cell);
   [[nodiscard]] outcome end_session(key_cell& cell, outcome reached);
   void apply_session(key_cell& cell);
   void renew_session();
   [[nodiscard]] outcome fail();
   [[nodiscard]] outcome crash();
   void end_key(key_cell& cell, const key_end& reason) const;
-  /// Needs the lock. Returns false if the key has gone on without this lane.
+  /// Needs the lock. Returns false if the entity has gone on without this lane.
   [[nodiscard]] bool end_borrow(key_cell& cell) const;
-  void release_key();
   [[nodiscard]] bool give_back(key_cell& cell, std::shared_ptr<void>& worker,
                                std::optional<std::string>& bytes, outcome& reached);
 
   local_keys& keys_;
-  handler_runner& runner_;
+  turn_pool& turns_;
+  const lane_setup& setup_;
   const bool saves_ = keys_.setup().saves();
   running_call call_;
-  std::shared_ptr<running_session> session_;
-  std::optional<call_context> context_;
+  lane_turn* session_ = nullptr;  // It stays running, and is never open.
   caf::error failure_;
+  log_limit crash_lines_;
   std::shared_ptr<service_client>
       borrowed_;  // the cell, which may end while its worker is borrowed
   // Of the running handler.
   key_cell* cell_ = nullptr;
-  any_keyed_worker* worker_ = nullptr;
   const key_message* message_ = nullptr;
-  const call_origin* origin_ = nullptr;
-  time_point deadline_;
+  const request_times* times_ = nullptr;
+  any_keyed_worker* worker_ = nullptr;
+  bool may_have_timers_ = false;
   bool has_context_ = false;
 };
 

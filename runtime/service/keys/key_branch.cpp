@@ -8,7 +8,7 @@
 
 #include "runtime/service/calls/service_job.hpp"
 #include "runtime/service/keys/key_client.hpp"
-#include "runtime/service/keys/key_lane.hpp"
+#include "runtime/service/keys/worker_loop.hpp"
 #include "runtime/service/worker_pool.hpp"
 
 namespace troupe::detail {
@@ -52,6 +52,21 @@ class key_alarm_state {
   alarm alarm_;
 };
 
+std::shared_ptr<loop_group> loops_for(const service_options& options,
+                                      const service_connections& connections) {
+  service_host& host = *connections.host;
+  const service_environment& node = connections.node;
+  if (host.has_seams() || !frees_slots(options) ||
+      options.worker_count() < host.system().scheduler().num_workers()) {
+    return std::make_shared<loop_group>(
+        options.worker_count(), options.blocking ? nullptr : host.watch(), node.open_requests);
+  }
+  std::call_once(node.loops->is_made, [&] {
+    node.loops->group = loop_group::on_pool(host.system(), host.watch(), node.open_requests);
+  });
+  return node.loops->group;
+}
+
 }  // namespace
 
 void add_key_gauges(telemetry::metrics& metrics, const std::string& service,
@@ -87,7 +102,8 @@ std::shared_ptr<local_keys> open_keys(const service_definition& definition,
                                .open_in_node = connections.node.open_requests,
                                .log = parts.log,
                                .chain = connections.policies.chain,
-                               .worker_paths = std::move(worker_paths)},
+                               .worker_paths = std::move(worker_paths),
+                               .loops = loops_for(definition.options, connections)},
       definition.options);
   if (const auto watcher = connections.host->watch()) watcher->add_calls(keys);
   if (const std::shared_ptr<breaker_gate>& breaker = connections.policies.breaker) {
@@ -98,7 +114,8 @@ std::shared_ptr<local_keys> open_keys(const service_definition& definition,
   std::vector<std::shared_ptr<success_tally>> tallies;
   for (const lane_slot& slot : keys->scheduler().slots()) tallies.push_back(slot.successes);
   connections.policies.metrics->add_tallies(std::move(tallies));
-  connections.calls->serve_keys();
+  connections.calls->serve_keys(
+      [scheduler = keys->scheduler().shared_from_this()] { return scheduler->suspended(); });
   return keys;
 }
 
@@ -114,7 +131,7 @@ worker_lanes lanes_of_worker(const service_options& options, const service_conne
               [weak = connections.keys, &slot = *slot,
                settings = lane_options::of(options, frees_slots(options), connections.spans)] {
                 std::shared_ptr<local_keys> alive = weak.lock();
-                return alive ? make_key_lane(std::move(alive), slot, settings) : nullptr;
+                return alive ? make_worker_lane(std::move(alive), slot, settings) : nullptr;
               },
           .publish =
               [weak = connections.keys, &slot = *slot](const caf::actor& handle) {

@@ -39,7 +39,7 @@ struct key_effects {
     std::vector<std::unique_ptr<key_extras>> ended;  // Their timers have messages of the program.
     watch_changes watches;
     std::shared_ptr<key_cell> parked;  // It may take its next step.
-    std::unique_ptr<suspended_handler> interrupted;
+    std::shared_ptr<turn> interrupted;
     time_point alarm = time_point::max();
   };
 
@@ -53,6 +53,7 @@ struct key_effects {
       pin;                       // It may be the last reference to the cell, and so to all keys.
   std::shared_ptr<void> worker;  // Its destructor is code of the program.
   std::shared_ptr<service_client> ended_actor;  // the cell, if it was spawned
+  std::shared_ptr<turn> ended_turn;
   std::unique_ptr<rare_effects> rare;
   key_destination destination = key_destination::none;
 };

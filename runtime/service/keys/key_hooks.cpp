@@ -19,17 +19,31 @@ log_context ids_for_hook(service_host& host) {
   return ids;
 }
 
+/// The program may keep it for any time.
+struct hook_session final : running_session {
+  hook_session(const key_cell& cell, std::shared_ptr<worker_scope> its_scope)
+      : running_session(cell.keys().setup().runners),
+        name(cell.name),
+        kept_scope(std::move(its_scope)) {
+    key = &name;
+    scope = kept_scope.get();
+    make_request = object_of(cell).maker_of_requests();
+  }
+
+  const std::string name;
+  const std::shared_ptr<worker_scope> kept_scope;
+};
+
 /// The context of one hook. It may run within a handler of another key, if its own service has ended.
 class hook_run {
  public:
   hook_run(key_cell& cell, const std::shared_ptr<task_scope>& scope)
       : client_(cell.shared_from_this()),
-        session_(std::make_shared<running_session>(cell.keys().setup().runners, object_of(cell))),
+        session_(std::make_shared<hook_session>(cell, scope)),
         call_{ids_for_hook(cell.host()), scope->traces.get()},
         context_(call_.ids.request, call_.ids.trace, cell.now() + cell.send_time(), scope, {},
                  {.source = call_origin::kind::send}),
-        outer_(std::exchange(key_of_thread, {session_.get(), &client_})) {
-    session_->key = cell.name;
+        outer_(std::exchange(key_of_thread, {session_.get(), client_.get()})) {
     context_.set_key(session_);
   }
   ~hook_run() { key_of_thread = outer_; }

@@ -12,6 +12,7 @@
 namespace troupe::detail {
 
 struct key_watch;
+class turn;
 
 /// Why the object of a key ends.
 struct key_end {
@@ -58,7 +59,7 @@ struct key_life {
   std::function<std::shared_ptr<any_keyed_worker>()> make;  // of a spawned actor that restarts
   std::unique_ptr<key_restarts> restarts;
   std::unique_ptr<own_watches> watches;
-  std::unique_ptr<suspended_handler> suspended;  // the latest of a spawned actor
+  std::shared_ptr<turn> suspended;  // of a spawned actor, while that has it
   key_end end;  // of the object that ends. A spawned actor keeps its last one.
 
   // These matter while the key is paused.

@@ -72,7 +72,7 @@ void key_permits::request_for_ready_keys() {
   bool has_asked_for_all = false;
   while (!has_asked_for_all && keys_.needs_permits()) has_asked_for_all = !request_for_next_key();
   permits_of_thread = outer;
-  if (!has_asked_for_all && scheduler.shared().size() > 0) scheduler.wake_idle_lane();
+  if (!has_asked_for_all && scheduler.shared().size() > 0) scheduler.offer_keys();
 }
 
 bool key_permits::request_for_next_key() {

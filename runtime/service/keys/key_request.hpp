@@ -65,6 +65,7 @@ struct key_request : keyed_request, mailbox_call, scheduled_item {
 
   // For an attempt that a lane has begun.
   const std::string* worker = nullptr;  // its path
+  std::atomic<std::size_t>* counted_in = nullptr;  // see `lane_slot::suspended`
   time_point attempt_start;
   std::vector<tracing::span> spans;
   std::unique_ptr<key_end> failure;  // of a key without `save`; its runner sets it before `handled`
@@ -83,7 +84,7 @@ struct key_request : keyed_request, mailbox_call, scheduled_item {
   bool is_awaited = false;  // It is an `awaited_request`.
   // The lock of its key guards these four.
   bool is_outlived = false;     // by its handler, which still holds the key
-  bool blocks_mailbox = false;  // Messages wait for that handler, so it counts in `key_activity`.
+  bool blocks_mailbox = false;  // Messages wait for that handler, so it counts in `local_keys::activity`.
   // It counts in `key_extras::deferred_calls`, and perhaps at the client of the router.
   bool is_kept_by_key = false;
   bool is_kept_at_router = false;
@@ -91,7 +92,7 @@ struct key_request : keyed_request, mailbox_call, scheduled_item {
   bool is_item = false;
   bool took_key = false;      // Otherwise it waits, or its lane runs it in place.
   bool is_stored = false;     // The key that it took is.
-  bool is_open_work = false;  // It counts in `key_activity`.
+  bool is_open_work = false;  // It counts in `local_keys::activity`.
   std::atomic<stage> reached = stage::in_transit;
   std::atomic<progress> handler = progress::not_begun;
   std::atomic<bool> has_awaited_key = false;

@@ -98,6 +98,11 @@ inline bool begin_turn(key_request& request) {
   envelope_of<remote_request>(request.request)->take_turn(changed);
 }
 
+void end_suspension(key_request& request) noexcept {
+  if (auto* const count = std::exchange(request.counted_in, nullptr))
+    count->fetch_sub(1, std::memory_order_relaxed);
+}
+
 void report_release(const any_value& content) {
   if (const auto* const remote = envelope_of<remote_request>(content)) remote->on_release();
 }
@@ -164,9 +169,10 @@ inline bool key_requests::submit(key_request& call,
 [[gnu::hot]] delivery key_requests::call(key_cell& cell, outgoing_request& request,
                                          key_callback& done, error& problem) {
   const key_lifetime* const session = std::exchange(awaiting_key::of_thread, nullptr);
-  const std::shared_ptr<const keyed_request> waiter = request_of_session(session);
-  const auto call = std::make_shared<key_request>(kind_of_call(request.origin),
-                                                  log_context{request.id, request.trace}, nullptr);
+  const std::shared_ptr<const keyed_request>& waiter = request_of_session(session);
+  const auto call = make_transient<key_request>(kind_of_call(request.origin),
+                                                log_context{request.id, request.trace}, nullptr);
+  call->name = &cell.name;
   call->attributes.swap(request.attributes);
   call->request.swap(request.content);
   call->done.swap(done);
@@ -190,12 +196,11 @@ inline bool key_requests::submit(key_request& call,
 
 inline void key_requests::set_times(key_request& call, const task_frame& frame) const {
   call.deadline = frame.context().deadline();
-  const lane_slot* const near = keys_.scheduler().slot_near(keys_.thread());
-  const bool samples = near != nullptr && near->is_hot.load(std::memory_order_relaxed) &&
-                       near->samples.load(std::memory_order_relaxed) && !frame.max_time;
+  const loop* const near = keys_.scheduler().near();
+  const bool samples = near != nullptr && keys_.scheduler().samples() && !frame.max_time;
   if (samples && !draws_sample()) {
     call.timed = key_request::timing::none;
-    call.sent = near->latest_time();
+    call.sent = near->now();
     return;
   }
   if (samples) call.timed = key_request::timing::sample;
@@ -209,8 +214,9 @@ inline void key_requests::set_times(key_request& call, const task_frame& frame) 
     task_frame& frame) {
   const call_context& context = frame.context();
   const call_origin origin = context.nested_origin(true);
-  auto call = std::make_shared<awaited_request>(kind_of_call(origin),
-                                                log_context{context.id(), context.trace()}, frame);
+  auto call = make_transient<awaited_request>(kind_of_call(origin),
+                                              log_context{context.id(), context.trace()}, frame);
+  call->name = &cell->name;
   call->attributes.swap(attributes);
   call->request.swap(request);
   call->cell.swap(cell);
@@ -248,6 +254,7 @@ inline void key_requests::count_as_open(key_request& request) noexcept {
 
 inline std::shared_ptr<key_request> key_requests::release(key_request& request) {
   deadlines_.remove(request);
+  end_suspension(request);
   if (std::exchange(request.is_open_work, false)) keys_.activity().remove();
   return std::move(request.self);
 }
@@ -269,7 +276,8 @@ inline std::shared_ptr<key_request> key_requests::release(key_request& request) 
 std::shared_ptr<key_request> key_requests::record_of(key_cell& cell, owned_message message,
                                                      time_point now) {
   if (message->is_call()) return call_of(*message.release()).self;
-  auto request = std::make_shared<key_request>(message->kind, message->ids, message->attributes);
+  auto request = make_transient<key_request>(message->kind, message->ids, message->attributes);
+  request->name = &cell.name;
   request->request = message->operations->share(storage_of(*message));
   request->cell = cell.shared_from_this();
   request->self = request;
@@ -285,7 +293,6 @@ std::shared_ptr<key_request> key_requests::record_of(key_cell& cell, owned_messa
 bool key_requests::take_key(key_request& request) {
   key_cell& cell = *request.cell;
   const key_setup& setup = keys_.setup();
-  request.key.append(cell.name);
   if (setup.cluster) {
     request.service = keys_.name();
     request.hold = ++last_hold_;
@@ -372,6 +379,12 @@ void key_requests::route(key_request& request) {
       [this, &request](any_result&& response) { finish(request, std::move(response)); });
 }
 
+void key_requests::count_suspension(key_request& request,
+                                    std::atomic<std::size_t>& count) noexcept {
+  request.counted_in = &count;
+  count.fetch_add(1, std::memory_order_relaxed);
+}
+
 void key_requests::begin(key_request& request, const std::string& worker, time_point now) {
   request.worker = &worker;
   request.attempt_start = now;
@@ -388,7 +401,7 @@ bool key_requests::claim(key_request& request) noexcept {
                                                bool routes) {
   deadlines_.remove(request);
   request.reached = stage::routed;
-  if (!request.took_key) request.key = request.cell->name;
+  end_suspension(request);
   own_attempt attempt{.worker = *request.worker,
                       .start = request.attempt_start,
                       .outcome = std::move(outcome),
@@ -529,6 +542,7 @@ void key_requests::free_key(key_request& request, key_state* changed, time_point
                             key_effects& effects) {
   key_cell& cell = *request.cell;
   if (cell.holder != &request) return;
+  if (cell.is_spawned) effects.ended_turn = std::move(cell.life->suspended);
   cell.used = now;
   cell.turn_time.record(now - request.start);
   if (changed != nullptr) {

@@ -36,6 +36,8 @@ class key_requests {
   [[nodiscard]] bool take_key(key_request& request);
   /// Asks the router for a worker.
   void route(key_request& request);
+  /// Precedes `begin` for a handler that suspends. The request counts until it has ended, or the router has it.
+  static void count_suspension(key_request& request, std::atomic<std::size_t>& count) noexcept;
   /// A lane begins its attempt. Then either `claim` succeeds, or the router adopts it at its deadline or cancellation.
   void begin(key_request& request, const std::string& worker, time_point now);
   /// After true, `succeed` or `hand_over` must follow.

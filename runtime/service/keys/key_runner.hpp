@@ -7,6 +7,7 @@
 #include <string>
 
 #include "runtime/service/calls/keyed_work.hpp"
+#include "runtime/shared/spin_lock.hpp"
 
 namespace troupe::detail {
 
@@ -31,13 +32,26 @@ struct keyed_response {
 /// `response` is null if the value had no envelope.
 [[nodiscard]] error check_keyed_response(const keyed_response* response, const void* request);
 
-/// Null without a session, and once its request is gone.
-[[nodiscard]] std::shared_ptr<const keyed_request> request_of_session(const key_lifetime* session);
+/// Null unless the session is an open `turn`. Only its scope may ask.
+[[nodiscard]] const std::shared_ptr<const keyed_request>& request_of_session(
+    const key_lifetime* session);
 
 /// If this thread sends a call for a coroutine of a key, returns the request of that coroutine, once.
 [[nodiscard]] inline std::shared_ptr<const keyed_request> take_awaiting_request() {
   return request_of_session(std::exchange(awaiting_key::of_thread, nullptr));
 }
+
+/// The turns of one version of a service share it, and mark the objects that they make with it. Thread-safe.
+class key_origin {
+ public:
+  /// For the state of a new entity that was only read. An id or a time from a constructor cannot be made again, so it
+  /// must be stored.
+  [[nodiscard]] bool is_usual_beginning(const std::string& key, const std::string& bytes);
+
+ private:
+  spin_lock lock_;
+  std::optional<std::pair<std::string, std::string>> first_;  // such an entity, and its state
+};
 
 struct key_runner_setup {
   keyed_factory make;
@@ -45,15 +59,10 @@ struct key_runner_setup {
   std::uint32_t max_timers = 0;
   bool saves = true;
   keyed_class worker = {};
-  // The runners of one version of the service share it, and mark the workers that they make with it.
-  std::shared_ptr<const void> origin = std::make_shared<char>();
+  std::shared_ptr<key_origin> origin = std::make_shared<key_origin>();
 };
 
-/// The supervised worker behind a keyed service. Each request brings the worker of its key along, and the
-/// response takes it back. A worker of another version is replaced by one that is restored from its state.
-///
-/// Without `save` it begins each request once at most, and changes its state in place. An exception,
-/// or the end of the runner during a handler, is a failure of the key.
+/// The supervised worker behind a keyed service. It runs a `turn` for each request that the router gives it.
 [[nodiscard]] std::unique_ptr<any_worker> make_key_runner(key_runner_setup setup);
 
 }  // namespace troupe::detail

@@ -1,137 +1,114 @@
 #pragma once
 
+#include <atomic>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <vector>
 
-#include "runtime/node/watchdog.hpp"
 #include "runtime/service/calls/service_client.hpp"
-#include "runtime/service/keys/key_activity.hpp"
-#include "runtime/service/keys/ready_keys.hpp"
+#include "runtime/service/keys/loop_group.hpp"
+#include "runtime/service/keys/turn_registry.hpp"
 #include "runtime/service/policies/success_tally.hpp"
-#include "runtime/service/worker/worker_queue.hpp"
 
 namespace troupe::detail {
 
-class key_scheduler;
+struct lane_setup;
 
-/// What the scheduler knows of one worker, over all its incarnations. Senders lock it, since they cannot wait for a message.
+/// What one class has at one loop, over all incarnations of its worker with that number.
 struct alignas(2 * cache_line_bytes) lane_slot {
-  biased_lock lock;  // It guards all down to `own`. The atomics may be read without it.
-  std::atomic<bool> is_awake = false;  // It will look at the queues before it sleeps.
-  std::atomic<bool> is_hot = false;
-  std::atomic<bool> is_aside = false;      // see `worker_lane::step_aside`
-  std::atomic<bool> has_tree = false;      // Its handlers have made keys since the latest tick.
-  std::atomic<bool> has_children = false;  // `own` may have some.
-  std::atomic<std::uint64_t> pops = 0;
-  std::shared_ptr<worker_queue> worker;  // null while none runs
-  ready_keys own;                        // empty unless it is hot
-
-  // A tick writes these two without the lock, which would lose its owner.
-  std::atomic<time_point> tick_time = time_point{};  // while it is hot
-  std::atomic<std::uint64_t> pops_at_tick = 0;
-
-  // Its worker writes these two, for those who call its keys.
-  std::atomic<bool> samples = false;  // While it is hot, it times only some of its messages.
-  std::atomic<time_point> measured_time = time_point{};
-  std::atomic<std::size_t> load =
-      0;  // the most keys in `own` at which a run began, in the latest period
-
-  [[nodiscard]] time_point latest_time() const noexcept {
-    return std::max(tick_time.load(std::memory_order_relaxed),
-                    measured_time.load(std::memory_order_relaxed));
-  }
-
-  const key_scheduler* scheduler = nullptr;
+  std::atomic<lane*> entered = nullptr;  // Only a loop of the pool writes it; see `loop::entered_`.
+  std::atomic<std::size_t> suspended = 0;  // requests that it has begun without the router
   std::string path;
   actor_slot handle;  // as its supervisor has published it
   const std::shared_ptr<success_tally> successes = std::make_shared<success_tally>();
+
+  // The lock of the group guards these two.
+  std::shared_ptr<const lane_setup> setup;  // of the latest worker, while the class has any
+  bool has_worker = false;
 };
 
-/// The slot whose worker runs on this thread.
-// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
-inline constinit thread_local lane_slot* slot_of_thread = nullptr;
-
-/// Brings the ready keys of one service to its lanes (docs/decisions/0083-the-key-is-the-light-actor.md).
+/// The ready entities and turns of one class that no loop has taken. They wait here unless a hot loop has made them ready.
+/// That is fair for slow handlers, and lets the router see what waits.
 ///
-/// A key waits in one shared queue, from which any idle lane takes it at once. That is fair for slow handlers, and too
-/// costly for quick ones. So a lane that handles many quick messages becomes *hot*: it gets a queue of its own for the keys
-/// that are made ready on its thread, and wakes no sibling for them. The watchdog ticks for it each millisecond.
-/// After each tick it evens out its keys with a sibling. If it has stood still, they all go to the shared queue, and it is cold again.
-///
-/// Thread-safe. A function that takes a slot is for its worker, unless it says otherwise. The lock of a slot is taken before
-/// the shared one, and never with that of another slot.
-class key_scheduler final : public ticked_work, public std::enable_shared_from_this<key_scheduler> {
+/// Thread-safe. It outlives its class for as long as the program keeps a context.
+class key_scheduler final : public std::enable_shared_from_this<key_scheduler> {
  public:
-  /// Without a watchdog, no lane becomes hot.
-  key_scheduler(const std::vector<std::string>& worker_paths, std::shared_ptr<watchdog> watch,
-                std::shared_ptr<key_activity> activity);
+  key_scheduler(const std::vector<std::string>& worker_paths, std::shared_ptr<loop_group> group,
+                local_keys& keys);
 
+  [[nodiscard]] static key_scheduler& of(ready_item item) noexcept;
+  /// For an item that a loop cannot run.
+  static void put_back(ready_item item);
+
+  [[nodiscard]] loop_group& group() const noexcept { return *group_; }
   [[nodiscard]] std::vector<lane_slot>& slots() noexcept { return slots_; }
+  [[nodiscard]] lane_slot& slot(std::size_t index) noexcept { return slots_[index]; }
+  [[nodiscard]] const lane_slot& slot(std::size_t index) const noexcept { return slots_[index]; }
+  [[nodiscard]] turn_registry& turns() noexcept { return turns_; }
+  /// Null once the class is gone, and before it has had a worker.
+  [[nodiscard]] std::shared_ptr<local_keys> keys() const { return weak_keys_.lock(); }
   [[nodiscard]] const ready_keys& shared() const noexcept { return shared_; }
-  [[nodiscard]] bool has_lanes() const noexcept {
-    return lanes_.load(std::memory_order_relaxed) > 0;
-  }
+  /// Whether enough of its workers run for loops to begin its messages.
+  [[nodiscard]] bool has_lanes() const noexcept { return has_lanes_; }
+  [[nodiscard]] std::size_t suspended() const noexcept;
 
-  /// The slot for the keys that the calling thread makes ready. It is null unless that is a thread of the pool.
-  [[nodiscard]] lane_slot* slot_near(std::size_t thread) noexcept {
-    if (slot_of_thread != nullptr && slot_of_thread->scheduler == this) return slot_of_thread;
-    if (thread < width_) return &slots_[thread];
-    return thread == SIZE_MAX || width_ == 0 ? nullptr : &slots_[thread % width_];
+  /// The loop for what the calling thread makes ready. It is null unless that is hot, and may run this class.
+  [[nodiscard]] loop* near() const noexcept {
+    return hot_loop_of_thread.group == quick_group_.load(std::memory_order_relaxed)
+               ? hot_loop_of_thread.own
+               : nullptr;
   }
-  /// For any thread. Returns false unless that lane is hot, and has taken the key. `near` may be null.
-  [[nodiscard]] bool add_near(ready_key key, lane_slot* near);
-  /// The same for the first send to a key that this lane has made. See `ready_keys::push_child`.
-  [[nodiscard]] static bool add_child(key_cell& cell, lane_slot* near);
-  /// For any thread. After true it is the only key there, and the caller must see to it that somebody takes it.
+  /// Whether its lanes time only some of its calls.
+  [[nodiscard]] bool samples() const noexcept { return samples_.load(std::memory_order_relaxed); }
+  /// For its lanes. The handlers of a slow class must not wait behind each other while a loop is idle.
+  void publish_pace(bool is_slow, bool samples) noexcept;
+
+  /// After true it is the only entity here, and the caller must see to it that somebody takes it.
   [[nodiscard]] bool add_shared(ready_key key);
-  /// Returns false if no lane was idle. Those that are busy then look at the shared queue afterwards.
-  bool wake_idle_lane();
+  void add(lane_turn& resumed);
+  /// Returns false if no loop was idle.
+  bool offer_keys();
   [[nodiscard]] ready_key take_shared(ready_queue queue);
-  /// Calls `visit` under the shared lock.
+  /// Calls `visit` under the lock of the group.
   void for_each_key_with_calls(const std::function<void(key_cell&)>& visit);
 
-  void attach(lane_slot& slot, std::shared_ptr<worker_queue> worker);
-  /// Has no effect if another incarnation has the slot. Its keys go to the shared queue, as with `give_up`.
-  void detach(lane_slot& slot, const worker_queue& worker);
-  [[nodiscard]] static bool is_attached(lane_slot& slot, const worker_queue& worker);
-  /// Returns no key if there is none. The lane is then asleep.
-  [[nodiscard]] ready_key next(lane_slot& slot);
-  /// The lane sleeps although keys may be ready. The caller must see to it that somebody takes them.
-  void give_up(lane_slot& slot);
-  void step_aside(lane_slot& slot);
-  [[nodiscard]] bool can_heat() const noexcept { return watch_ != nullptr; }
-  void heat(lane_slot& slot);
-  /// For any thread.
-  void cool(lane_slot& slot);
-  /// Gives half of its keys to an idle sibling, if there is one. It is for handlers that outlast a wake-up.
-  void share(lane_slot& slot);
-  /// Evens out its keys with the sibling that has the fewest. A hot lane calls it once in each tick.
-  void balance(lane_slot& slot);
-
-  bool tick(time_point now) override;
+  void attach(lane_slot& slot, std::shared_ptr<const lane_setup> setup);
+  /// Has no effect if another incarnation has the slot. With the last worker, all open turns end.
+  void detach(lane_slot& slot, const lane_setup& setup);
+  [[nodiscard]] std::shared_ptr<const lane_setup> setup_of(const lane_slot& slot) const;
 
  private:
-  using lock = std::unique_lock<biased_lock>;
+  friend loop_group;
 
-  void move_keys(lane_slot& from, lane_slot& to, std::size_t count);
-  // These need the lock of the slot. The first two and `wake` release it.
-  [[nodiscard]] bool add_and_wake(ready_key key, lane_slot& slot);
-  [[nodiscard]] ready_key next_shared(lane_slot& slot);
-  [[nodiscard]] static bool is_idle(const lane_slot& slot) noexcept;
-  void wake(lane_slot& slot, lock& hold);
-  void set_hot(lane_slot& slot);
-  void set_cold(lane_slot& slot);
-  void set_asleep(lane_slot& slot);
+  // These need the lock of the group.
+  [[nodiscard]] bool has_offer() const noexcept {
+    return !resumed_.empty() || (offers_keys_ && shared_.size() > 0);
+  }
+  /// `to_route` gets the class if its entities need permits.
+  [[nodiscard]] ready_item take_offered(ready_ring& ring, std::size_t more,
+                                        std::shared_ptr<local_keys>& to_route);
+  void count_workers();
 
+  void add_shared(lane_turn& resumed);
+
+  std::atomic<const loop_group*> quick_group_;  // `group_`, unless the class is slow
+  std::atomic<bool> samples_ = false;
+  std::atomic<bool> has_lanes_ = false;
+  const std::shared_ptr<loop_group> group_;
+  local_keys* const keys_;  // It is valid while an entity waits here.
+  std::weak_ptr<local_keys> weak_keys_;
+  std::once_flag first_attachment_;
   std::vector<lane_slot> slots_;
-  const std::size_t width_ = slots_.size();
-  const std::shared_ptr<watchdog> watch_;
-  const std::shared_ptr<key_activity> activity_;
-  std::atomic<std::uint32_t> lanes_ = 0;
-  std::atomic<std::uint32_t> hot_lanes_ = 0;
-  alignas(cache_line_bytes) spin_lock shared_lock_;
-  ready_keys shared_;
+  turn_registry turns_;
+
+  // The lock of the group guards the rest.
+  alignas(cache_line_bytes) ready_keys shared_;
+  std::deque<lane_turn*> resumed_;
+  bool has_workers_ = false;
+  bool is_offered_ = false;
+  bool offers_keys_ = false;
+  bool prefers_turn_ = false;
 };
 
 }  // namespace troupe::detail

@@ -5,6 +5,7 @@
 #include "runtime/service/keys/key_client.hpp"
 #include "runtime/service/keys/key_hooks.hpp"
 #include "runtime/service/keys/key_names.hpp"
+#include "runtime/service/keys/turn.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -13,7 +14,7 @@ std::shared_ptr<key_cell> parent_of(const call_context& context) {
   const key_lifetime* const session = context.key().get();
   std::shared_ptr<key_cell> cell;
   if (session != nullptr && session == key_of_thread.session) {
-    cell = std::static_pointer_cast<key_cell>(*key_of_thread.client);
+    cell = static_cast<key_cell*>(key_of_thread.client)->shared_from_this();
   } else if (const std::shared_ptr<service_client> own = client_of_own_key(context)) {
     cell = own->key_in_memory();
   }
@@ -22,11 +23,6 @@ std::shared_ptr<key_cell> parent_of(const call_context& context) {
         "only a key in memory can be a parent: call spawn without the context here");
   }
   return cell;
-}
-
-void interrupt(const suspended_handler& handler) {
-  if (const std::shared_ptr<worker_scope> scope = handler.scope.lock())
-    scope->post(0, [runner = handler.runner, id = handler.open_request_key] { runner->abort(id); });
 }
 
 }  // namespace
@@ -238,19 +234,15 @@ void key_supervisor::park(key_cell& cell, key_effects& effects) {
   effects.more().parked = cell.shared_from_this();
 }
 
-void key_supervisor::note_suspension(key_cell& cell, suspended_handler handler) {
+void key_supervisor::note_suspension(key_cell& cell, std::shared_ptr<turn> handler) {
   cell_lock hold(cell.lock);
-  if (cell.is_paused) {
-    hold.unlock();
-    return interrupt(handler);
-  }
-  std::unique_ptr<suspended_handler>& noted = cell.life->suspended;
-  if (!noted) noted = std::make_unique<suspended_handler>();
-  *noted = std::move(handler);
+  if (!cell.is_paused) return cell.life->suspended.swap(handler);
+  hold.unlock();
+  turn::post_abort(std::move(handler));
 }
 
 void key_supervisor::apply(key_effects::rare_effects& effects) {
-  if (effects.interrupted) interrupt(*effects.interrupted);
+  if (effects.interrupted) turn::post_abort(std::move(effects.interrupted));
   if (effects.parked) effects.parked->keys().steps().add(effects.parked);
 }
 

@@ -41,7 +41,7 @@ class key_supervisor {
   /// For a paused key that has become free.
   static void park(key_cell& cell, key_effects& effects);
   /// A spawned actor does not wait for its suspended handler when it is stopped.
-  static void note_suspension(key_cell& cell, suspended_handler handler);
+  static void note_suspension(key_cell& cell, std::shared_ptr<turn> handler);
 
   /// Takes the next step of a parked key, if one is due.
   void proceed(key_cell& cell, const std::shared_ptr<task_scope>& scope);

@@ -61,19 +61,18 @@ key_turns::key_turns(local_keys& keys, const service_options& options, std::size
               keys.setup().cluster ? SIZE_MAX : options.waiting_limit) {}
 
 // Other calls to an idle key always may: beyond `max_ready_calls_`, the router bounds them.
-inline bool key_turns::may_go_first(message_kind kind, const lane_slot* near) const noexcept {
+inline bool key_turns::may_go_first(message_kind kind, const loop* near) const noexcept {
   if (kind == message_kind::outside_call || kind == message_kind::nested_call) return true;
   const ready_keys& shared = keys_.scheduler().shared();
   return (kind == message_kind::admitted_call ? shared.calls() : shared.size()) <
              max_first_messages_ &&
-         (near == nullptr || near->own.size() < active_messages_per_worker);
+         (near == nullptr || near->backlog() < active_messages_per_worker);
 }
 
 // This is the usual case of `accept`, which decides alike.
 bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind kind,
                            bool sender_waits) {
-  const std::size_t thread = keys_.thread();
-  lane_slot* const near = keys_.scheduler().slot_near(thread);
+  loop* const near = keys_.scheduler().near();
   const bool is_send = kind <= message_kind::timer;
   cell.lock.lock();
   if (keys_.is_restricted()) [[unlikely]]
@@ -84,7 +83,8 @@ bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind ki
   if (cell.is_busy()) {
     if (cell.is_closed) [[unlikely]]
       return unlock_unchanged(cell);
-    bounds_.push_send(cell.mailbox, message, thread);
+    bounds_.push_send(cell.mailbox, message, keys_.thread());
+    if (near != nullptr) near->note_busy_receiver();
     if (cell.holder != nullptr) [[unlikely]]
       count_blocked_mailbox(cell);
     cell.lock.unlock();
@@ -92,7 +92,8 @@ bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind ki
   }
   if (!cell.is_alive || cell.is_new) [[unlikely]]
     return try_begin(cell, message, goes_first, near);
-  goes_first ? cell.mailbox.push(message, false) : bounds_.push_send(cell.mailbox, message, thread);
+  goes_first ? cell.mailbox.push(message, false)
+             : bounds_.push_send(cell.mailbox, message, keys_.thread());
   if (!is_send) mark_as_queued(message);
   cell.phase = key_phase::ready;
   const key_destination destination =
@@ -106,7 +107,7 @@ bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind ki
 [[gnu::hot, gnu::flatten, gnu::noinline]] bool key_turns::try_begin(key_cell& cell,
                                                                     key_message& message,
                                                                     bool goes_first,
-                                                                    lane_slot* near) {
+                                                                    loop* near) {
   if (!cell.is_alive && !keys_.lifecycle().may_begin(cell, message.kind))
     return unlock_unchanged(cell);
   const bool is_new = cell.is_new;
@@ -117,8 +118,8 @@ bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind ki
   mark_as_queued(message);
   const key_destination destination = make_ready(cell);
   cell.lock.unlock();
-  if (!is_new || destination != key_destination::send_queue ||
-      !key_scheduler::add_child(cell, near))
+  if (!is_new || destination != key_destination::send_queue || near == nullptr ||
+      !near->add_child(cell))
     list(cell, destination, near);
   return true;
 }
@@ -209,7 +210,7 @@ bool passes_gate(key_cell& cell, key_message& message) {
   key_lifecycle& lifecycle = keys_.lifecycle();
   const bool is_idle = !cell.is_busy();
   const bool goes_first =
-      is_idle && may_go_first(message->kind, keys_.scheduler().slot_near(keys_.thread()));
+      is_idle && may_go_first(message->kind, keys_.scheduler().near());
   problem = keys_.closure();
   if (problem || cell.is_closed) explain_closure(cell, *message, problem);
   if (!problem && is_idle && !cell.is_alive && !lifecycle.may_begin(cell, message->kind))
@@ -322,13 +323,13 @@ inline key_destination key_turns::make_ready(key_cell& cell) const {
   return list_in(cell, ready_queue::calls);
 }
 
-inline void key_turns::list(key_cell& cell, key_destination destination, lane_slot* near) {
-  if (destination == key_destination::send_queue &&
-      keys_.scheduler().add_near({&cell, ready_queue::sends}, near)) [[likely]]
-    return;
-  if (destination == key_destination::call_queue &&
-      keys_.scheduler().add_near({&cell, ready_queue::calls}, near))
-    return;
+inline void key_turns::list(key_cell& cell, key_destination destination, loop* near) {
+  if (near != nullptr) [[likely]] {
+    if (destination == key_destination::send_queue && near->add({&cell, ready_queue::sends}))
+      return;
+    if (destination == key_destination::call_queue && near->add({&cell, ready_queue::calls}))
+      return;
+  }
   list_for_all(cell, destination);
 }
 
@@ -343,7 +344,7 @@ inline void key_turns::list(key_cell& cell, key_destination destination, lane_sl
 
 void key_turns::schedule(key_cell& cell, key_destination destination) {
   if (destination != key_destination::none)
-    list(cell, destination, keys_.scheduler().slot_near(keys_.thread()));
+    list(cell, destination, keys_.scheduler().near());
 }
 
 bool key_turns::claim(const ready_key& key) {
@@ -526,6 +527,7 @@ void key_turns::clear(key_cell& cell, const error& reason, key_effects& effects)
 
 void key_turns::notify(key_effects& effects) {
   effects.worker.reset();
+  effects.ended_turn.reset();
   if (effects.rare) notify_rarely(*std::exchange(effects.rare, {}));
   if (effects.ended_actor) [[unlikely]]
     key_supervisor::leave_parent(static_cast<key_cell&>(*std::exchange(effects.ended_actor, {})));

@@ -67,9 +67,9 @@ class key_turns {
   [[nodiscard]] std::size_t waiting() const noexcept { return bounds_.waiting(); }
 
  private:
-  [[nodiscard]] bool may_go_first(message_kind kind, const lane_slot* near) const noexcept;
+  [[nodiscard]] bool may_go_first(message_kind kind, const loop* near) const noexcept;
   [[nodiscard]] bool try_begin(key_cell& cell, key_message& message, bool goes_first,
-                               lane_slot* near);
+                               loop* near);
   void enqueue(key_cell& cell, owned_message message, bool goes_first, key_effects& effects);
   [[nodiscard]] error check_turn(const key_cell& cell, key_message& first, time_point now) const;
   void advance_and_unlock(key_cell& cell);
@@ -78,7 +78,7 @@ class key_turns {
                                 key_effects& effects);
   [[nodiscard]] key_destination make_ready(key_cell& cell) const;
   [[nodiscard]] key_destination list_for_calls(key_cell& cell) const;
-  void list(key_cell& cell, key_destination destination, lane_slot* near);
+  void list(key_cell& cell, key_destination destination, loop* near);
   [[nodiscard]] owned_message take_timer(key_cell& cell);
   void add_due_timer(key_cell& cell);
   void run_commands(key_cell& cell, key_effects& effects);

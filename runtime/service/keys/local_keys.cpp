@@ -5,6 +5,7 @@
 #include <bit>
 
 #include "runtime/service/fault_seam.hpp"
+#include "runtime/service/keys/lane.hpp"
 #include "runtime/service/service_id.hpp"
 
 namespace troupe::detail {
@@ -22,9 +23,7 @@ local_keys::local_keys(dependencies deps, const service_options& options)
       system_(&host->system()),
       threads_(host->system().scheduler().num_workers()),
       calls_(deps_.runners->parts().calls.get()),
-      activity_(std::make_shared<key_activity>(deps_.open_in_node)),
-      scheduler_(std::make_shared<key_scheduler>(
-          deps_.worker_paths, options.blocking ? nullptr : watchdog_, activity_)),
+      scheduler_(std::make_shared<key_scheduler>(deps_.worker_paths, deps_.loops, *this)),
       obstacles_(deps_.runners->parts().fallback ||
                          (options.blocking && deps_.runners->parts().hedges)
                      ? by_options
@@ -79,10 +78,19 @@ void local_keys::inspect(const std::function<void(const key_cell&)>& visit) cons
   if (closure()) return drop_ready_keys();
   if (scheduler_->shared().size() == 0) return;
   if (needs_permits()) return permits_.request_for_ready_keys();
-  if (needs_lane && scheduler_->wake_idle_lane()) return;
+  if (needs_lane && scheduler_->offer_keys()) return;
   if (has_calls && !has_waiting_calls_.load(std::memory_order_relaxed) &&
       !has_waiting_calls_.exchange(true))
     ring_by(now() + max_wait_for_lane);
+}
+
+lane* local_keys::lane_at(loop& runner) {
+  std::shared_ptr<const lane_setup> latest = scheduler_->setup_of(scheduler_->slot(runner.index()));
+  if (!latest) return nullptr;
+  std::shared_ptr<lane>& own = lanes_[runner.index()];
+  if (!own || own->setup() != latest.get())
+    own = std::make_shared<lane>(*this, runner, std::move(latest), nullptr);
+  return own.get();
 }
 
 void local_keys::drop_ready_keys() {
@@ -155,11 +163,13 @@ time_point local_keys::tick() {
     hold.unlock();
     turns_.apply(*cell, effects);
   }
+  scheduler_->turns().ring(time);
   if (has_waiting_calls_.exchange(false)) route_waiting_calls(time);
   next_tick_ = time_point::max();
   const time_point for_calls = has_waiting_calls_ ? time + max_wait_for_lane : time_point::max();
-  std::ignore = lower_next_tick(std::min(
-      {for_calls, requests_.next_deadline(), permits_.next_due(), lifecycle_.next_alarm()}));
+  std::ignore = lower_next_tick(
+      std::min({for_calls, requests_.next_deadline(), permits_.next_due(), lifecycle_.next_alarm(),
+                scheduler_->turns().next_due()}));
   return next_tick_;
 }
 

@@ -18,8 +18,8 @@ namespace troupe::detail {
 /// The keys of one service in the memory of one node (docs/decisions/0083-the-key-is-the-light-actor.md). It owns the parts
 /// that a message passes, and wakes them when something is due.
 ///
-///   handle -> key_cell -> key_turns -> key_scheduler -> key_lane -> handler
-///                                            +-> key_permits -> router -> handler
+///   handle -> key_cell -> key_turns -> loop -> lane -> handler
+///                                    +-> key_permits -> router -> worker -> handler
 ///
 /// Thread-safe. Its parts have locks because senders cannot wait for a message. No code of the program runs under them.
 class local_keys final : public client_home,
@@ -35,6 +35,7 @@ class local_keys final : public client_home,
     logger log;
     std::shared_ptr<const interceptors::chain> chain;
     std::vector<std::string> worker_paths;  // of its lanes
+    std::shared_ptr<loop_group> loops;
   };
 
   /// Needs a permit of the host.
@@ -63,6 +64,9 @@ class local_keys final : public client_home,
   }
   /// Sees to it that somebody takes the keys of the shared queue. Without `needs_lane`, a lane is on its way already.
   void offer_ready_keys(bool needs_lane, bool has_calls);
+
+  /// For a loop of the pool, which alone uses the result. It is null while the class has no worker with that number.
+  [[nodiscard]] lane* lane_at(loop& runner);
 
   /// The actor gets a `wake_atom` when `tick` is due earlier than it has said. Without one, the service is stopping.
   void attach(const caf::actor& alarm);
@@ -117,7 +121,8 @@ class local_keys final : public client_home,
 
   [[nodiscard]] const dependencies& parts() const noexcept { return deps_; }
   [[nodiscard]] const key_setup& setup() const noexcept { return *deps_.setup; }
-  [[nodiscard]] key_activity& activity() const noexcept { return *activity_; }
+  /// A stop of the node waits for it. It counts loops and the requests that outlast their step, but no single message.
+  [[nodiscard]] open_request_count& activity() const noexcept { return *deps_.open_in_node; }
   [[nodiscard]] key_scheduler& scheduler() const noexcept { return *scheduler_; }
   [[nodiscard]] key_directory& directory() noexcept { return directory_; }
   [[nodiscard]] key_gate& gate() noexcept { return gate_; }
@@ -148,7 +153,6 @@ class local_keys final : public client_home,
   const std::shared_ptr<watchdog> watchdog_ = deps_.host->watch();  // may be null
   const std::shared_ptr<const actor_network> cluster_ =
       deps_.runners->self()->neighbours().cluster();
-  const std::shared_ptr<key_activity> activity_;
   const std::shared_ptr<key_scheduler> scheduler_;
   std::atomic<std::uint8_t> obstacles_;
   std::atomic<bool> is_restricted_;
@@ -168,6 +172,7 @@ class local_keys final : public client_home,
   key_supervisor supervisor_{*this, setup()};
   key_watches watches_{*this, threads_, setup().max_messages()};
   life_steps steps_{*this, deps_.worker_paths.size()};
+  std::vector<std::shared_ptr<lane>> lanes_ = decltype(lanes_)(deps_.loops->width());  // see `lane_at`
 };
 
 }  // namespace troupe::detail

@@ -38,7 +38,6 @@ struct alignas(std::max_align_t) key_message {
   shared_attributes attributes;
   const value_operations* operations = nullptr;  // of the content; null for a call
   message_kind kind;
-  bool has_spare_block = false;  // of `message_memory`
   bool is_waiting = false;       // see `mailbox::push`
   // Only for prefetching: where a later message of its mailbox was put, in units of the alignment from this one.
   std::int32_t distance_to_later = 0;

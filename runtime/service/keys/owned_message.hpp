@@ -3,7 +3,6 @@
 #include <new>
 
 #include "runtime/service/keys/key_request.hpp"
-#include "runtime/service/keys/message_memory.hpp"
 
 // A message that is no call is one allocation: its `key_message`, and then its content. A call owns itself.
 
@@ -36,12 +35,8 @@ struct message_deleter {
     const value_operations& operations = *message->operations;
     operations.destroy(storage_of(*message));
     const std::size_t bytes = sizeof(key_message) + operations.bytes;
-    const bool has_spare_block = message->has_spare_block;
     std::destroy_at(message);
-    if (has_spare_block) [[likely]]
-      return message_memory_of_thread.put(message, bytes);
-    std::allocator<std::byte>().deallocate(reinterpret_cast<std::byte*>(message), bytes);
-    message_memory_of_thread.note_lack(bytes);
+    blocks_of_thread.put(message, bytes);
   }
 };
 using owned_message = std::unique_ptr<key_message, message_deleter>;
@@ -50,11 +45,8 @@ using owned_message = std::unique_ptr<key_message, message_deleter>;
 [[nodiscard]] inline owned_message make_message(message_kind kind, const log_context& ids,
                                                 const shared_attributes& attributes, void* content,
                                                 const value_operations& operations) {
-  const std::size_t bytes = sizeof(key_message) + operations.bytes;
-  void* const spare = message_memory_of_thread.take(bytes);
-  void* const memory = spare != nullptr ? spare : std::allocator<std::byte>().allocate(bytes);
+  void* const memory = blocks_of_thread.take(sizeof(key_message) + operations.bytes);
   auto* const message = ::new (memory) key_message(kind, ids, attributes);
-  message->has_spare_block = spare != nullptr;
   message->operations = &operations;
   operations.move(content, storage_of(*message));
   return owned_message(message);

@@ -3,7 +3,6 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
-#include <vector>
 
 namespace troupe::detail {
 
@@ -28,7 +27,6 @@ class ready_keys {
   [[nodiscard]] std::size_t calls() const noexcept {
     return calls_.load(std::memory_order_relaxed);
   }
-  [[nodiscard]] std::size_t children() const noexcept { return children_.size(); }
   [[nodiscard]] const std::deque<key_cell*>& keys_with_calls() const noexcept {
     return with_calls_;
   }
@@ -37,27 +35,12 @@ class ready_keys {
     (key.queue == ready_queue::sends ? with_sends_ : with_calls_).push_back(key.cell);
     count(key.queue, 1);
   }
-  /// For a key that a handler has just made. The newest runs first, so that a tree of keys stays small and in the cache.
-  void push_child(key_cell& cell) {
-    children_.push_back(&cell);
-    count(ready_queue::sends, 1);
-  }
-  /// They wait behind the other sends from now on, so that no line of children starves those.
-  void age_children() {
-    with_sends_.insert(with_sends_.end(), children_.begin(), children_.end());
-    children_.clear();
-  }
   /// Sends get each eighth turn at least.
   [[nodiscard]] ready_key pop() {
     constexpr std::uint32_t turns_for_one_send = 8;
     if (calls() > 0 && (calls() == size() || ++turns_ % turns_for_one_send != 0))
       return pop(ready_queue::calls);
-    if (children_.empty()) [[likely]]
-      return pop(ready_queue::sends);
-    key_cell* const child = children_.back();
-    children_.pop_back();
-    count(ready_queue::sends, -1);
-    return {child, ready_queue::sends};
+    return pop(ready_queue::sends);
   }
   [[nodiscard]] ready_key pop(ready_queue queue) {
     std::deque<key_cell*>& keys = queue == ready_queue::sends ? with_sends_ : with_calls_;
@@ -67,11 +50,6 @@ class ready_keys {
     keys.pop_front();
     count(queue, -1);
     return {cell, queue};
-  }
-  /// Moves that many keys, or all if it has fewer.
-  void move_to(ready_keys& other, std::size_t max_keys) {
-    age_children();
-    for (; max_keys > 0 && size() > 0; --max_keys) other.push(pop());
   }
 
  private:
@@ -86,7 +64,6 @@ class ready_keys {
   std::uint32_t turns_ = 0;
   std::deque<key_cell*> with_sends_;
   std::deque<key_cell*> with_calls_;
-  std::vector<key_cell*> children_;
 };
 
 }  // namespace troupe::detail

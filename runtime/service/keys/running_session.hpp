@@ -17,7 +17,7 @@ namespace troupe::detail {
 /// The deleter of the worker of a key with `save`.
 struct worker_owner {
   std::shared_ptr<any_keyed_worker> worker;
-  std::shared_ptr<const void> origin;  // see `key_runner_setup`
+  std::shared_ptr<key_origin> origin;
   // What it saved before its first request, if that lacks a field of the key's bytes, and until a request changes it.
   std::unique_ptr<const std::string> first_state = {};
   bool has_saved = false;
@@ -28,14 +28,14 @@ struct worker_owner {
 };
 
 struct running_session : key_session {
-  running_session(const key_runner_setup& setup, const any_keyed_worker& worker) {
-    make_request = worker.maker_of_requests();
+  explicit running_session(const key_runner_setup& setup) noexcept {
     encode = setup.encode;
     max_timers = setup.max_timers;
   }
 
-  std::weak_ptr<const keyed_request> request;  // The program may keep the session for any time.
-  bool is_suspended_coroutine = false;         // of a key without `save`
+  // Only a `turn` has these two.
+  std::shared_ptr<const keyed_request> request;
+  bool is_open = false;
 };
 
 [[nodiscard]] inline error check_no_outbox(const std::vector<key_send>& sends) {

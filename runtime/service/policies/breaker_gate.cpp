@@ -75,7 +75,7 @@ bool breaker_gate::needs_no_permit(const intercepted_call& call) const {
 
 bool breaker_gate::spares_key(const intercepted_call& call) const {
   const auto* const keyed = keys_ ? envelope_of<key_envelope>(call.shared_request()) : nullptr;
-  return keyed != nullptr && !keys_->holds_back(keyed->key, keyed->has_state, call.now());
+  return keyed != nullptr && !keys_->holds_back(keyed->key(), keyed->has_state, call.now());
 }
 
 interception breaker_gate::rejection(duration retry_after) const {
@@ -173,10 +173,10 @@ void breaker_gate::count(const breaker_permit& permit, const call_origin& origin
   if (is_closed) keys_->record_closing();
   const auto* const keyed = is_closed ? nullptr : envelope_of<key_envelope>(request);
   if (outcome == call_outcome::succeeded) {
-    keys_->record_success(keyed != nullptr ? &keyed->key : nullptr, now);
+    keys_->record_success(keyed != nullptr ? keyed->name : nullptr, now);
   } else if (outcome != call_outcome::ignored && keyed != nullptr && !keyed->depends_on_key &&
              keyed->open_key_calls == 0) {
-    keys_->record_failure(keyed->key, now);
+    keys_->record_failure(keyed->key(), now);
   }
 }
 
@@ -206,7 +206,7 @@ bool breaker_gate::is_repeated(const any_value& request) {
   if (keyed->open_key_calls > 0 || keyed->depends_on_key) return true;
   std::erase_if(bad_keys_,
                 [this](const auto& bad) { return bad.second + rules_.calls <= counted_calls_; });
-  return !bad_keys_.emplace(std::hash<std::string>()(keyed->key), counted_calls_).second;
+  return !bad_keys_.emplace(std::hash<std::string>()(keyed->key()), counted_calls_).second;
 }
 
 [[gnu::noinline]] void breaker_gate::report(const breaker_permit& permit, call_sample sample,

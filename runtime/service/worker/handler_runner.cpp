@@ -49,6 +49,7 @@ class handler_runner::scope final : public task_scope {
     });
   }
 
+  posted_functions posts;
   handler_runner* owner;  // null once the worker has ended
   bool is_direct =
       false;  // Its requests are messages, and posted functions keep their order with them.
@@ -120,9 +121,9 @@ struct screened_run {
 
 [[gnu::noinline]] void run_behind_gate(worker_screen& screen, const isolating_worker& worker,
                                        std::uint64_t key, const std::function<void()>& work) {
-  const auto found = worker.unconfirmed.find(key);
-  if (found == worker.unconfirmed.end()) return screen.run(key, work);
-  const unconfirmed_state seen = found->second;  // The work may end its request.
+  const unconfirmed_state* const found = worker.unconfirmed(key);
+  if (found == nullptr) return screen.run(key, work);
+  const unconfirmed_state seen = *found;  // The work may end its request.
   const unconfirmed_scope gated(&seen);
   screen.run(key, work);
 }
@@ -178,18 +179,11 @@ handler_runner::handler_runner(service_worker_actor::pointer self, worker_depend
     }
   } catch (...) {
     own_scope().owner = nullptr;
-    scope_->posts.close();
+    own_scope().posts.close();
     throw;
   }
   if (deps.context.heir.is_empty()) ending_.allow_overlap(deps.supervisor);
   if (calls_) calls_->add(queue_);
-}
-
-task_scope* handler_runner::scope_of(const call_context& context) noexcept {
-  worker_scope* const base = context.scope().get();
-  if (base == nullptr || typeid(*base) != typeid(scope)) return dynamic_cast<task_scope*>(base);
-  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-static-cast-downcast): a `dynamic_cast` takes 200 instructions
-  return static_cast<scope*>(base);
 }
 
 void handler_runner::start() {
@@ -202,6 +196,8 @@ void handler_runner::start() {
 inline handler_runner::scope& handler_runner::own_scope() const noexcept {
   return static_cast<scope&>(*scope_);
 }
+
+posted_functions& handler_runner::posts() const noexcept { return own_scope().posts; }
 
 // No message reaches an actor whose handler hangs. So its supervisor is told that it has ended, and it gets
 // the order to end when the handler returns.
@@ -251,7 +247,7 @@ handler_runner::~handler_runner() {
     const auto alone = ending_.exclude_others();
     isolating_ = nullptr;
     worker_.reset();
-    scope_->posts.close();
+    own_scope().posts.close();
   };
   if (queue_->is_replaced)
     end_worker();  // A stop of the service waits only while the dispatcher lists it.
@@ -260,13 +256,20 @@ handler_runner::~handler_runner() {
   queue_->is_replaced ? ending_.leave_overlap() : end_worker();
 }
 
-caf::error handler_runner::report_isolated_crash(request_id request) const {
+caf::error report_isolated_crash(const task_scope& scope, const std::string& worker,
+                                 request_id request, log_limit& lines) {
   const std::exception_ptr thrown = std::current_exception();
-  if (crash_lines_.admits(host_->now())) {
-    scope_->log.error("handler_threw", {{"worker", queue_->path}, {"reason", text_of(thrown)}},
-                      {request, {}});
+  if (lines.admits(scope.now())) {
+    scope.log.error("handler_threw", {{"worker", worker}, {"reason", text_of(thrown)}},
+                    {request, {}});
   }
   return crash_error(thrown, request, true);
+}
+
+caf::error handler_runner::crash(request_id request) {
+  const caf::error reason = crash_error(std::current_exception(), request, true);
+  if (ending_.drain(reason, duration{0})) set_timer();
+  return reason;
 }
 
 // Handles the current exception. The request with this key gets the error by which the router knows the culprit.
@@ -278,7 +281,8 @@ caf::error handler_runner::report_isolated_crash(request_id request) const {
   // The supervisor logs only the reason of an end.
   const bool is_logged = isolating != nullptr || ending_.has_begun();
   responses_.open().answer(
-      key, is_logged ? report_isolated_crash(request) : crash_error(thrown, request, true));
+      key, is_logged ? report_isolated_crash(*scope_, queue_->path, request, crash_lines_)
+                     : crash_error(thrown, request, true));
   if (isolating != nullptr) {
     set_timer();  // The request may have lowered `next_due`.
     return isolating->discard(key);
@@ -353,7 +357,7 @@ void handler_runner::run_later_work(std::uint64_t key, const std::function<void(
   try {
     const running_handler running(
         *this, now, std::max(responses_.open().deadline_of(key).value_or(now), now + timer_time_));
-    if (isolating_ != nullptr && !isolating_->unconfirmed.empty()) [[unlikely]]
+    if (isolating_ != nullptr) [[unlikely]]
       return run_behind_gate(screen_, *isolating_, key, work);
     screen_.run(key, work);
   } catch (...) {

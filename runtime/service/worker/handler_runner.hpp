@@ -4,6 +4,7 @@
 #include <troupe/module/alarm.hpp>
 #include "runtime/node/watchdog.hpp"
 #include "runtime/service/worker/posted_functions.hpp"
+#include "runtime/service/worker/task_scope.hpp"
 #include "runtime/service/worker/timer_table.hpp"
 #include "runtime/service/worker/worker_ending.hpp"
 #include "runtime/shared/log_limit.hpp"
@@ -12,21 +13,9 @@ namespace troupe::detail {
 
 class isolating_worker;
 
-/// The scope of a worker, as its coroutines know it.
-class task_scope : public worker_scope {
- public:
-  using worker_scope::worker_scope;
-
-  [[nodiscard]] virtual service_host& host() const = 0;
-
-  bool has_failed_task = false;    // The exception that is on its way has ended a coroutine.
-  std::uint8_t awaited_sends = 0;  // see `post_task`
-  posted_functions posts;
-  std::shared_ptr<const own_service> self;
-  // The worker's own client of its keys, so that it shares no count with others. Null in a cluster.
-  std::shared_ptr<service_client> own_keys;
-  static inline constinit thread_local task_scope* of_thread = nullptr;  // whose handler it runs
-};
+/// Logs the current exception, which ends only its request, and returns the error by which the router knows that.
+[[nodiscard]] caf::error report_isolated_crash(const task_scope& scope, const std::string& worker,
+                                               request_id request, log_limit& lines);
 
 /// Owns the worker object of the program, and runs its code: in its scope, in sight of the watchdog, and with its exceptions
 /// caught. `service_worker_state` decides what runs next.
@@ -39,17 +28,14 @@ class handler_runner {
   handler_runner(const handler_runner&) = delete;
   handler_runner& operator=(const handler_runner&) = delete;
 
-  /// Null if no node has made the context, as in the process of an isolated worker.
-  [[nodiscard]] static task_scope* scope_of(const call_context& context) noexcept;
-
   /// To be called first, on the worker's thread.
   void start();
   /// `ticket` is null for a message. Returns `nullopt` if the request gets its response in another way.
   std::optional<any_result> handle_request(const service_job& job, const attempt_ticket* ticket,
                                            time_point now);
   void run_later_work(std::uint64_t key, const std::function<void()>& work, time_point now);
-  /// Logs the current exception, which ends only its request, and returns the error by which the router knows that.
-  [[nodiscard]] caf::error report_isolated_crash(request_id request) const;
+  /// The worker ends for the current exception. Returns the error for the request that has met it.
+  [[nodiscard]] caf::error crash(request_id request);
   /// Runs one timer that is due, and returns when it began.
   std::optional<time_point> run_timer(time_point now);
   [[nodiscard]] bool has_due_timer(time_point now) const { return timers_.next_due() <= now; }
@@ -63,7 +49,12 @@ class handler_runner {
     return queue_;
   }
   [[nodiscard]] const std::shared_ptr<task_scope>& shared_scope() const noexcept { return scope_; }
-  [[nodiscard]] posted_functions& posts() const noexcept { return scope_->posts; }
+  [[nodiscard]] posted_functions& posts() const noexcept;
+  [[nodiscard]] const code_site& site() const noexcept { return site_; }
+  /// Null without a watchdog.
+  [[nodiscard]] const std::shared_ptr<worker_activity>& activity() const noexcept {
+    return activity_;
+  }
   [[nodiscard]] worker_responses& responses() noexcept { return responses_; }
   [[nodiscard]] std::size_t open_requests() const noexcept { return responses_.open_count(); }
   [[nodiscard]] worker_screen& screen() noexcept { return screen_; }
@@ -100,7 +91,7 @@ class handler_runner {
   actor_clock time_;
   alarm alarm_;
   worker_ending ending_;
-  mutable log_limit crash_lines_;
+  log_limit crash_lines_;
 };
 
 /// Shows the watchdog and a fatal signal that code of the program runs.

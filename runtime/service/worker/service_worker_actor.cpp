@@ -115,8 +115,8 @@ inline void service_worker_state::exchange() {
 [[gnu::noinline]] void service_worker_state::end_pause() {
   const time_point start = runner_.screen().end_pause();
   if (host_->now() - start > max_short_run) queue_->pace.record_run(false);
-  if (calls_ && runner_.open_requests() > 0)
-    calls_->record_later_work(*queue_, start, host_->now());
+  if (calls_ && (runner_.open_requests() > 0 || (lane_ && lane_->has_open_turns())))
+    calls_->record_later_work(queue_->gate, start, host_->now());
   queue_->is_free = true;
 }
 
@@ -153,12 +153,12 @@ inline bool service_worker_state::has_work() const noexcept {
   return lane_->has_work() || has_other_work();
 }
 
-inline bool service_worker_state::serve(source next, int& budget, bool is_direct) {
+inline bool service_worker_state::serve(source next, int& budget) {
   constexpr int cost_of_step = worker_lane::turn_budget / max_turn_requests;
   duration elapsed{0};
   if (next == source::keys) {
     if (!lane_->has_work()) return true;
-    lane_->run(budget, is_direct);
+    lane_->run(budget);
   } else if (next == source::posts) {
     posts_.collect();
     if (!posts_.has_next()) return true;
@@ -196,7 +196,7 @@ inline bool service_worker_state::serve(source next, int& budget, bool is_direct
     const source next = next_source_;
     next_source_ = next == source::keys ? source::posts
                                         : (next == source::posts ? source::requests : source::keys);
-    if (!serve(next, budget, is_direct)) return false;
+    if (!serve(next, budget)) return false;
   }
   if (budget > 0 || !has_other_work()) next_source_ = source::keys;
   if (is_direct && budget <= 0 && lane_->has_work()) return true;
@@ -259,7 +259,7 @@ inline duration service_worker_state::measure(time_point start) {
 
 duration service_worker_state::measure_later_work(time_point start) {
   const duration elapsed = measure(start);
-  if (elapsed > max_short_run && calls_) calls_->record_later_work(*queue_, start, start + elapsed);
+  if (elapsed > max_short_run && calls_) calls_->record_later_work(queue_->gate, start, start + elapsed);
   return elapsed;
 }
 

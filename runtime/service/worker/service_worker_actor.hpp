@@ -39,7 +39,7 @@ class service_worker_state {
   void end_pause();
   [[nodiscard]] bool take_turn_with_keys(bool is_direct);
   /// Returns false if the worker pauses or has ended.
-  bool serve(source next, int& budget, bool is_direct);
+  bool serve(source next, int& budget);
   [[nodiscard]] bool has_requests() const noexcept;
   [[nodiscard]] bool has_other_work() const noexcept;  // than that of its lane
   [[nodiscard]] bool has_work() const noexcept;

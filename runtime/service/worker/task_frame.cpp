@@ -98,35 +98,74 @@ class callback_response final : public late_response {
 
 }  // namespace
 
-bool task_frame::start(const call_context& inherited, std::function<void()>&& on_end) {
-  context_ = &inherited;
-  if (max_time && (!is_call || is_shielded)) {
-    const time_point end = deadline_after(inherited.now(), *max_time);
-    const shared_attributes attributes = inherited.nested_attributes();
-    own_context_ =
-        is_shielded ? derived_context(inherited, end, without_cancellation(attributes))
-                    : derived_context(inherited, std::min(end, inherited.deadline()), attributes);
-    context_ = own_context_.get();
-  }
-  call_ = inherited.as_running();
-  run();
-  on_end_.swap(on_end);
-  return handle.done();
+void* task_frame::operator new(std::size_t bytes) { return blocks_of_thread.take(bytes); }
+
+void task_frame::operator delete(void* memory, std::size_t bytes) noexcept {
+  blocks_of_thread.put(memory, bytes);
 }
 
-void task_frame::run() {
+[[gnu::noinline]] void task_frame::derive_context() {
+  const call_context& inherited = *context_;
+  const time_point end = deadline_after(inherited.now(), max_time.value_or(duration::max()));
+  const shared_attributes attributes = inherited.nested_attributes();
+  own_context_ = is_shielded
+                     ? derived_context(inherited, end, without_cancellation(attributes))
+                     : derived_context(inherited, std::min(end, inherited.deadline()), attributes);
+  context_ = own_context_.get();
+}
+
+// A call applies `max_time` itself.
+bool task_frame::start(const call_context& inherited, continuation on_end) {
+  context_ = &inherited;
+  on_end_ = on_end;
+  if (max_time && (call == nullptr || is_shielded)) derive_context();
+  if (call == nullptr) {
+    call_ = inherited.as_running();
+    run();
+    return handle.done();
+  }
+  try {
+    call->begin(*this);
+    return false;
+  } catch (...) {
+    unhandled_exception();
+    return true;
+  }
+}
+
+[[gnu::flatten]] bool task_frame::start_under(task_frame& parent) {
+  const auto resume_parent = [](void* owner, task_frame&) {
+    static_cast<task_frame*>(owner)->resume();
+  };
+  return start(parent.context(), {resume_parent, &parent});
+}
+
+inline void task_frame::run() {
   const call_scope in_call(call_);
   handle.resume();
 }
 
 void task_frame::resume() {
-  run();
-  if (handle.done()) std::function<void()>(std::move(on_end_))();
+  if (call == nullptr) {
+    run();
+    if (!handle.done()) return;
+  } else {
+    try {
+      call->finish(*this);
+    } catch (...) {
+      unhandled_exception();
+    }
+  }
+  on_end_.call(on_end_.owner, *this);
 }
 
 void task_frame::interrupt(error reason) {
-  interruption = std::move(reason);
-  std::exchange(on_end_, {})();
+  interruption = std::make_unique<const error>(std::move(reason));
+  on_end_.call(on_end_.owner, *this);
+}
+
+void task_frame::destroy() noexcept {
+  call == nullptr ? std::coroutine_handle<>(handle).destroy() : call->destroy(*this);
 }
 
 void suspension::state::resume(void* wait) {
@@ -140,19 +179,19 @@ void awaited_sleep::begin(task_frame& frame) {
              "the deadline ended a sleep");
 }
 
-[[gnu::flatten]] void awaited_call::begin(task_frame& frame) {
-  state_ = call_->client->send_awaited(*call_, frame);
+void awaited_call::begin(task_frame& frame) {
+  state_ = plan_.client->send_awaited(plan_, frame);
   if (state_) return;
-  state_ = std::make_shared<state>(frame);
+  state_ = make_transient<state>(frame);
   const call_context& context = frame.context();
   const awaiting_key awaiting(context.key().get());
   outgoing_request request =
-      nested_request(std::move(call_->request), context, call_->attributes, true);
+      nested_request(std::move(plan_.request), context, plan_.attributes, true);
   if (frame.max_time) {
     request.sent = context.now();
     request.deadline = std::min(request.deadline, deadline_after(request.sent, *frame.max_time));
   }
-  call_->client->send(std::move(request), resumer_of(state_, context.scope()->awaited_calls));
+  plan_.client->send(std::move(request), resumer_of(state_, context.scope()->awaited_calls));
 }
 
 void awaited_reply::begin(task_frame& frame) {
@@ -175,10 +214,11 @@ bool task_join::begin(task_frame& parent) {
                                      merged(own, inherited.nested_attributes()));
     }
     task_frame* const frame = each.frame.get();
-    const auto on_end = [this, frame] {
-      if (count_end(*frame)) parent_->resume();
+    const auto on_end = [](void* owner, task_frame& ended) {
+      task_join& join = *static_cast<task_join*>(owner);
+      if (join.count_end(ended)) join.parent_->resume();
     };
-    if (frame->start(each.context ? *each.context : inherited, on_end) && count_end(*frame))
+    if (frame->start(each.context ? *each.context : inherited, {on_end, this}) && count_end(*frame))
       return true;
   }
   return children_.empty();
@@ -203,13 +243,19 @@ task_frame& task_join::end_race() {
 }
 
 void task_set::start(position added) {
-  if (added->frame->start(added->context, [this, added] { finish(added); })) finish(added);
+  added->owner = this;
+  added->own_position = added;
+  const auto on_end = [](void* ended, task_frame&) {
+    const handler& own = *static_cast<const handler*>(ended);
+    own.owner->finish(own.own_position);
+  };
+  if (added->frame->start(added->context, {on_end, &*added})) finish(added);
 }
 
 // After an exception the handler stays, so that nothing responds before the worker has ended.
 void task_set::finish(position ended) {
   if (ended->frame->thrown) {
-    if (task_scope* const scope = handler_runner::scope_of(ended->context))
+    if (task_scope* const scope = scope_of(ended->context))
       scope->has_failed_task = true;
   }
   any_result response = ended->take(*ended->frame);

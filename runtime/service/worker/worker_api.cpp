@@ -41,8 +41,7 @@ worker_timers call_context::timers() const {
 }
 
 key_context::key_context(const call_context& context)
-    : session_(std::static_pointer_cast<detail::key_session>(context.key())),
-      scope_(context.scope()) {
+    : session_(std::static_pointer_cast<detail::key_session>(context.key())) {
   if (!session_) throw std::logic_error("this_key is for the workers of `add_keyed`");
 }
 
@@ -57,14 +56,14 @@ void key_context::add_timer(const std::string& timer_name, duration delay,
   if (!session_->timers.contains(timer_name) && session_->timers.size() >= session_->max_timers)
     throw std::length_error("the key has as many timers as keyed_options::max_timers allows");
   session_->timers[timer_name] = {
-      .due = scope_->now() + delay,
+      .due = session_->scope->now() + delay,
       .request = session_->encode != nullptr ? session_->encode(request) : std::string(),
       .message = session_->encode != nullptr ? nullptr : request,
       .period = repeats ? delay : duration{0}};
 }
 
 void key_context::release() const {
-  if (session_->release && !std::exchange(session_->is_released, true)) session_->release();
+  if (session_->may_release && !std::exchange(session_->is_released, true)) session_->release();
 }
 
 }  // namespace troupe

@@ -25,13 +25,14 @@ class worker_lane : public interface {
     return is_awake_ != nullptr && is_awake_->load(std::memory_order_relaxed);
   }
   /// Runs messages until none is ready, the budget is used up, or simulated time has to pass.
-  /// If `may_linger`, another turn is cheap, so it may give up its budget and stay awake although nothing is ready.
-  virtual void run(int& budget, bool may_linger) = 0;
+  virtual void run(int& /*budget*/) {}
   /// Follows each such time.
-  virtual void end_pause() = 0;
+  virtual void end_pause() {}
+  /// Whether a handler is suspended that this worker may resume.
+  [[nodiscard]] virtual bool has_open_turns() const { return false; }
   /// Between these two the worker runs other code of the program, so keys had better go to other lanes.
-  virtual void step_aside() = 0;
-  virtual void step_back() noexcept = 0;
+  virtual void step_aside() {}
+  virtual void step_back() noexcept {}
 
  protected:
   /// The flag is set while there may be work. Null: there is none.

@@ -9,29 +9,15 @@ namespace troupe::detail {
                 current_unit(actor.home_system()));
 }
 
-namespace {
-
-template <class Lock>
-void wake_and_unlock(worker_queue& queue, std::unique_lock<Lock>* hold) {
-  auto alive = queue.is_woken.exchange(true) ? nullptr
-                                             : caf::actor_cast<caf::strong_actor_ptr>(queue.worker);
-  if (alive) queue.calls_came_first.store(hold != nullptr, std::memory_order_relaxed);
-  const auto schedule_idle = queue.schedule;
+[[gnu::flatten, gnu::noinline]] void worker_queue::wake(std::unique_lock<spin_lock>* hold) {
+  auto alive = is_woken.exchange(true) ? nullptr : caf::actor_cast<caf::strong_actor_ptr>(worker);
+  if (alive) calls_came_first.store(hold != nullptr, std::memory_order_relaxed);
+  const auto schedule_idle = schedule;
   if (hold != nullptr) hold->unlock();
   if (!alive) return;
   caf::execution_unit* const unit = current_unit(*alive->home_system);
   if (unit != nullptr && schedule_idle != nullptr) schedule_idle(alive, *unit);
-  if (alive) wake(*alive->get());
-}
-
-}  // namespace
-
-[[gnu::flatten, gnu::noinline]] void worker_queue::wake(std::unique_lock<spin_lock>* hold) {
-  wake_and_unlock(*this, hold);
-}
-
-[[gnu::flatten, gnu::noinline]] void worker_queue::wake(std::unique_lock<biased_lock>* hold) {
-  wake_and_unlock(*this, hold);
+  if (alive) detail::wake(*alive->get());
 }
 
 }  // namespace troupe::detail

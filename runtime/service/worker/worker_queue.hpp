@@ -7,7 +7,6 @@
 #include <variant>
 #include <vector>
 
-#include "runtime/node/biased_lock.hpp"
 #include "runtime/routing/worker_set.hpp"
 #include "runtime/service/calls/service_job.hpp"
 #include "runtime/service/worker/compute_gate.hpp"
@@ -47,7 +46,6 @@ struct alignas(64) worker_queue {  // It shares no cache line with that of a sib
 
   /// Makes the worker take a turn. For any thread. The dispatcher passes its lock, which is then released.
   void wake(std::unique_lock<spin_lock>* hold = nullptr);
-  void wake(std::unique_lock<biased_lock>* hold);
   /// If so, only urgent requests begin, so that a burst does not overflow the queues of the called services.
   [[nodiscard]] bool awaits_many_calls() const noexcept {
     constexpr std::uint32_t max_awaited_calls = 1000;
@@ -65,7 +63,6 @@ struct alignas(64) worker_queue {  // It shares no cache line with that of a sib
   void (*schedule)(caf::strong_actor_ptr& actor, caf::execution_unit& unit) = nullptr;
 
   std::atomic<std::size_t> suspended = 0;  // requests that it has begun, and responds to later
-  std::atomic<std::size_t> suspended_by_lane = 0;  // those of them that the router has not sent
   std::atomic<bool> is_free = false;     // It has started, and runs no code of the program.
   std::atomic<bool> is_ejected = false;  // The worker is woken when this changes.
   std::atomic<bool> is_woken = false;    // The worker resets it before that turn.

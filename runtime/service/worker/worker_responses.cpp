@@ -5,14 +5,13 @@
 #include "messages/failure_rules.hpp"
 
 namespace troupe::detail {
-namespace {
 
-class message_sender final : public worker_responses::receiver {
+class worker_responses::message_sender {
  public:
   message_sender(caf::response_promise promise, any_value request)
       : promise_(std::move(promise)), request_(std::move(request)) {}
 
-  void receive(attempt_outcome&& outcome) override {
+  void receive(attempt_outcome&& outcome) {
     if (auto* const value = std::get_if<any_value>(&outcome)) {
       promise_.deliver(service_response{request_, std::move(*value)});
     } else {
@@ -25,13 +24,15 @@ class message_sender final : public worker_responses::receiver {
   any_value request_;
 };
 
-}  // namespace
-
 // CAF would take an error without a code for a success without a value.
-[[gnu::noinline]] caf::error worker_responses::failure(error reason) {
+[[gnu::noinline]] caf::error handler_failure(error reason) {
   if (!reason) reason = {errc::internal, "the worker responded with an error without a code"};
-  if (std::exchange(keeps_cause_, false)) return error_with_cause(reason);
   return error_with_cause(from_handler(std::move(reason)));
+}
+
+[[gnu::noinline]] caf::error worker_responses::failure(error reason) {
+  return std::exchange(keeps_cause_, false) && reason ? error_with_cause(reason)
+                                                      : handler_failure(std::move(reason));
 }
 
 void worker_responses::response_target::deliver(any_value&& value) const {
@@ -47,8 +48,7 @@ void worker_responses::response_target::deliver(any_value&& value) const {
 worker_responses::response_target worker_responses::target_of(const service_job& job,
                                                               const attempt_ticket* ticket) {
   if (ticket != nullptr) return {.owner = this, .ticket = *ticket};
-  if (make_receiver_ != nullptr) return {.sender = (*make_receiver_)()};
-  return {.sender = std::make_unique<message_sender>(self_->make_response_promise(), job.request)};
+  return {.sender = std::make_shared<message_sender>(self_->make_response_promise(), job.request)};
 }
 
 void worker_responses::finish(finished_request& finished) {

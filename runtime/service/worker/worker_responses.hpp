@@ -7,21 +7,19 @@
 
 namespace troupe::detail {
 
+/// Gives the error of a handler that handler as its cause.
+[[nodiscard]] caf::error handler_failure(error reason);
+
 /// Takes each response of a worker to where it belongs, and keeps the requests that have none yet.
 class worker_responses {
  public:
-  /// Takes the response to a request that the dispatcher has not assigned.
-  class receiver : public interface {
-   public:
-    virtual void receive(attempt_outcome&& outcome) = 0;
-  };
-  using receiver_factory = std::function<std::unique_ptr<receiver>()>;
+  class message_sender;
 
-  /// Where the response to a request goes: to its `receiver`, or else to the dispatcher.
+  /// Where the response to a request goes: to the sender of its message, or else to the dispatcher.
   struct response_target {
     worker_responses* owner = nullptr;
     attempt_ticket ticket = {};
-    std::unique_ptr<receiver> sender = {};
+    std::shared_ptr<message_sender> sender = {};
 
     void deliver(any_value&& value) const;
     void deliver(caf::error reason) const;
@@ -30,8 +28,6 @@ class worker_responses {
   worker_responses(service_worker_actor::pointer self, worker_queue& queue)
       : self_(self), queue_(&queue) {}
 
-  /// Until it is called with null, this makes the receivers of requests without a ticket.
-  void receive_by(const receiver_factory* make) noexcept { make_receiver_ = make; }
   /// `ticket` is null for the current message.
   [[nodiscard]] response_target target_of(const service_job& job, const attempt_ticket* ticket);
   void report(const attempt_ticket& ticket, any_value&& value) {
@@ -63,7 +59,6 @@ class worker_responses {
   worker_queue* const queue_;
   suspended_requests<response_target> open_;
   std::vector<finished_request> finished_;
-  const receiver_factory* make_receiver_ = nullptr;
   bool keeps_cause_ = false;
 };
 

@@ -28,6 +28,11 @@ class worker_screen {
     marks_.empty() ? work() : run_marked(key, work);
   }
 
+  /// These two may be null.
+  [[nodiscard]] worker_seam* seam() const noexcept { return seam_.get(); }
+  [[nodiscard]] const std::shared_ptr<const request_screen>& quarantine() const noexcept {
+    return screen_;
+  }
   [[nodiscard]] bool has_seam() const noexcept { return seam_ != nullptr; }
   [[nodiscard]] bool owes_time() const { return seam_ && seam_->owes_time(); }
   /// Returns true if simulated work has to pass first. The worker then goes on with its next turn.

@@ -34,7 +34,7 @@ inline constexpr std::uint64_t poisoned_trace = 0xdead'dead'dead'deadULL;
 /// The key whose timer has sent this job, or null.
 [[nodiscard]] inline const std::string* timed_key(const service_job& job) {
   const auto* const envelope = envelope_of<key_envelope>(job.request);
-  return envelope != nullptr && envelope->is_timer ? &envelope->key : nullptr;
+  return envelope != nullptr && envelope->is_timer ? envelope->name : nullptr;
 }
 
 }  // namespace troupe::detail

@@ -230,15 +230,6 @@ TEST_F(the_ready_keys, give_each_eighth_turn_to_a_send) {
   EXPECT_EQ(keys_.size(), 3U);
 }
 
-TEST_F(the_ready_keys, run_the_newest_child_first_until_the_children_have_aged) {
-  keys_.push({cell(0), ready_queue::sends});
-  for (const std::size_t index : {1U, 2U, 3U}) keys_.push_child(*cell(index));
-  EXPECT_EQ(keys_.pop().cell, cell(3));
-  keys_.age_children();
-  for (const std::size_t index : {0U, 1U, 2U}) EXPECT_EQ(keys_.pop().cell, cell(index));
-  EXPECT_EQ(keys_.pop().cell, nullptr);
-}
-
 TEST(the_timing_of_a_lane,
      asks_for_heat_at_the_32nd_message_of_a_millisecond_unless_they_are_slow) {
   lane_timing timing;

@@ -1,0 +1,502 @@
+#include "runtime/service/keys/lane.hpp"
+
+#include <troupe/module/actor_base.hpp>
+
+#include "messages/error_with_cause.hpp"
+#include "runtime/service/fault_seam.hpp"
+#include "runtime/service/keys/key_client.hpp"
+
+namespace troupe::detail {
+namespace {
+
+constexpr int max_messages_of_key = 8;  // in a row, while other entities wait
+// An untimed handler that spans two ticks gets a time of its own, so that no slow one escapes the histogram.
+constexpr duration min_noticed_time = 2 * watchdog::tick_period;
+// A call with less time left is judged by the exact time.
+constexpr duration min_time_without_clock = 10 * watchdog::tick_period;
+constexpr duration max_short_handler = std::chrono::microseconds(100);  // see `worker_pace`
+constexpr call_origin origin_of_plain_send{.source = call_origin::kind::send};
+
+/// Only the router knows what to do about these.
+bool asks_for_router(const call_attributes& attributes) {
+  return attributes.cancel.stop_requested() || !attributes.version.empty() || attributes.receipt ||
+         attributes.stream;
+}
+
+std::shared_ptr<worker_activity> activity_of(const lane_setup& setup, handler_runner* worker) {
+  if (worker != nullptr && worker->activity()) return worker->activity();
+  auto own = std::make_shared<worker_activity>();
+  own->path = setup.queue->path;
+  if (const std::shared_ptr<watchdog> watcher = setup.host->watch()) watcher->add_worker(own);
+  return own;
+}
+
+}  // namespace
+
+/// Shows the watchdog and a fatal signal that code of the program runs.
+class lane::running_handler {
+ public:
+  running_handler(const lane& own, time_point now, time_point deadline) noexcept
+      : activity_(*own.activity_), site_(own.setup_->site) {
+    activity_.begun.store(now, std::memory_order_relaxed);
+    activity_.deadline.store(deadline, std::memory_order_relaxed);
+  }
+  ~running_handler() {
+    activity_.begun.store(worker_activity::idle, std::memory_order_relaxed);
+    activity_.deadline.store(worker_activity::idle, std::memory_order_relaxed);
+  }
+  running_handler(const running_handler&) = delete;
+  running_handler& operator=(const running_handler&) = delete;
+
+ private:
+  worker_activity& activity_;
+  const site_scope site_;
+};
+
+lane::lane(local_keys& keys, loop& owner, std::shared_ptr<const lane_setup> setup,
+           handler_runner* worker)
+    : keys_(keys),
+      loop_(owner),
+      slot_(keys.scheduler().slot(owner.index())),
+      setup_(std::move(setup)),
+      worker_(worker),
+      seam_(worker != nullptr ? worker->screen().seam() : nullptr),
+      activity_(activity_of(*setup_, worker)),
+      suspends_(keys.setup().worker().may_suspend ? keys.setup().suspends : nullptr),
+      reported_background_(successes_.background()),
+      reported_of_callers_(successes_.of_callers()) {}
+
+[[gnu::noinline]] void lane::refresh() {
+  samples_ = loop_.is_hot() && timing_.is_quick() && !options_.times_all_messages &&
+             calls_.is_open() && !is_screened() && !keys_.needs_permits();
+  skips_sends_ = samples_ && has_quick_sends_;
+  if (loop_.is_hot()) keys_.scheduler().publish_pace(!timing_.may_be_hot(), samples_ && !saves_);
+}
+
+void lane::run(ready_key key) {
+  if (!samples_ && keys_.needs_permits()) [[unlikely]] {
+    loop_.count_message();
+    report_successes();
+    return key_scheduler::put_back(ready_item(key));
+  }
+  if (!key_turns::claim(key)) [[unlikely]]
+    return;
+  if (!saves_) return run_key<false>(*key.cell);
+  run_key<true>(*key.cell);
+  std::ignore = in_place_.take_cell();
+}
+
+// An entity that has got here runs one message at least, so that each turn makes progress.
+template <bool Saves>
+inline void lane::run_key(key_cell& cell) {
+  key_message* first = cell.mailbox.first();
+  for (int in_row = 1; first != nullptr; ++in_row) {
+    const bool is_quick = is_quick_send<Saves>(cell, *first);
+    if ((is_quick ? run_quick_send<Saves>(cell) : run_next_message(cell)) == key_fate::passed_on)
+      return;
+    first = cell.mailbox.first();
+    if (first == nullptr || !loop_.has_budget() || (!samples_ && keys_.needs_permits()) ||
+        (in_row >= max_messages_of_key && (!samples_ || loop_.has_other_work())))
+      break;
+  }
+  keys_.turns().leave(cell);
+}
+
+inline bool lane::suspends(const void* content) const {
+  // A timer that is not decoded yet has no content.
+  return content == nullptr || (suspends_ != nullptr && suspends_(content));
+}
+
+template <bool Saves>
+inline bool lane::is_quick_send(const key_cell& cell, key_message& first) {
+  if (!skips_sends_ || first.kind != message_kind::send || first.attributes) [[unlikely]]
+    return false;
+  return (cell.is_alive || keys_.lifecycle().may_begin(cell, message_kind::send)) &&
+         (!spans_.is_on() || !spans_.wants(first.ids.trace)) &&
+         (!Saves || in_place_.may_borrow(cell)) &&
+         (suspends_ == nullptr || !suspends_(content_of(first))) && timing_.skips_message();
+}
+
+// This is the path of most messages of a busy node. It reads no clock.
+template <bool Saves>
+inline lane::key_fate lane::run_quick_send(key_cell& cell) {
+  ended_send send{keys_.turns().remove_first_send(cell)};
+  const time_point now = loop_.now();
+  {
+    const running_handler running(*this, now, now + send_time_);
+    const in_place_run::request_times times{now + send_time_, &origin_of_plain_send};
+    if constexpr (Saves) {
+      send.reached = in_place_.run_borrowed(cell, *send.message, times, now, send.keeps_key);
+    } else {
+      const bool has_timers = cell.has_timers();
+      cell.lock.unlock();
+      send.reached = in_place_.run(cell, *send.message, times, has_timers, nullptr);
+    }
+  }
+  if (send.reached != handler_turn::outcome::succeeded || (Saves && !send.keeps_key) ||
+      loop_.has_ticked()) [[unlikely]]
+    return end_quick_send(cell, std::move(send));
+  successes_.add_untimed(true);
+  loop_.count_quick_send();
+  send.message.reset();
+  cell.lock.lock();
+  cell.used = now;
+  return key_fate::kept;
+}
+
+[[gnu::noinline]] lane::key_fate lane::end_quick_send(key_cell& cell, ended_send send) {
+  if (end_send(cell, std::move(send), loop_.now(), false) == key_fate::passed_on)
+    return key_fate::passed_on;
+  cell.lock.lock();
+  return key_fate::kept;
+}
+
+[[gnu::noinline, gnu::flatten]] lane::key_fate lane::run_next_message(key_cell& cell) {
+  loop_.count_message();
+  has_run_time_ = false;
+  const bool has_timers = cell.has_timers();
+  owned_message message = take_message(cell);
+  if (!message || run_message(cell, std::move(message), has_timers) == key_fate::passed_on)
+    return key_fate::passed_on;
+  if (!has_quick_sends_ && keys_.setup().options.idle_time > duration{0}) read_clock();
+  cell.lock.lock();
+  cell.used = loop_.now();
+  if (has_run_time_) cell.turn_time.record(run_time_);
+  return key_fate::kept;
+}
+
+// It releases the lock. Without a message, the entity is no longer running.
+inline owned_message lane::take_message(key_cell& cell) {
+  key_message& first = *cell.mailbox.first();
+  if (!cell.is_alive ||
+      (first.kind != message_kind::send && (!first.is_call() || first.is_waiting)))
+    return keys_.turns().take_and_unlock(cell, samples_ ? loop_.now() : read_clock());
+  owned_message message = keys_.turns().remove(cell, first);
+  cell.lock.unlock();
+  return message;
+}
+
+inline bool lane::may_skip_clock(const key_message& message, bool is_suspending) {
+  if (!samples_ || !runs_in_place_ || options_.max_open != SIZE_MAX ||
+      (message.attributes && asks_for_router(*message.attributes)) ||
+      spans_.wants(message.ids.trace) || (is_suspending && !may_suspend(loop_.now())))
+    return false;
+  if (!message.is_call())
+    return is_suspending && message.kind == message_kind::send && timing_.skips_message();
+  const auto& call = static_cast<const key_request&>(message);
+  return call.timed == key_request::timing::none &&
+         call.deadline > loop_.now() + min_time_without_clock;
+}
+
+inline lane::key_fate lane::run_message(key_cell& cell, owned_message message, bool has_timers) {
+  const bool is_suspending = suspends(content_of(*message));
+  if (!may_skip_clock(*message, is_suspending))
+    return run_timed_message(cell, std::move(message), is_suspending);
+  if (!is_suspending) {
+    run_call(cell, call_of(*message.release()), loop_.now(), false, has_timers);
+    return key_fate::kept;
+  }
+  const std::shared_ptr<key_request> request =
+      keys_.requests().record_of(cell, std::move(message), loop_.now());
+  request->timed = key_request::timing::none;
+  run_turn(request, loop_.now(), true);
+  return key_fate::passed_on;
+}
+
+[[gnu::noinline]] lane::key_fate lane::run_timed_message(key_cell& cell, owned_message message,
+                                                         bool is_suspending) {
+  if (!timing_.is_quick()) loop_.share();
+  const time_point start = read_clock();
+  is_sample_ = samples_ && message->kind == message_kind::send && timing_.takes_sample();
+  if (!may_begin(*message, start) || (is_suspending && !may_suspend(start))) {
+    keys_.permits().request(cell, std::move(message), start);
+    refresh();
+    return key_fate::passed_on;
+  }
+  if (message->is_call()) call_of(*message).correct_start(start, min_noticed_time);
+  std::vector<tracing::span> spans;
+  if (spans_.wants(message->ids.trace)) {
+    const time_point turn_start = message->is_call() ? call_of(*message).start : start;
+    spans = spans_.begin_alone(message->ids.trace, turn_start, start);
+  }
+  if (!runs_in_place_ || is_suspending || !spans.empty() || message->kind == message_kind::timer ||
+      is_screened()) {
+    const std::shared_ptr<key_request> request =
+        keys_.requests().record_of(cell, std::move(message), start);
+    request->spans = std::move(spans);
+    if (request->timed == key_request::timing::none) request->timed = key_request::timing::exact;
+    if (is_sample_) request->timed = key_request::timing::sample;
+    run_turn(request, start, is_suspending);
+    return key_fate::passed_on;
+  }
+  if (message->is_call()) {
+    run_call(cell, call_of(*message.release()), start, true, true);
+    return key_fate::kept;
+  }
+  ended_send send{std::move(message)};
+  {
+    const running_handler running(*this, start, start + send_time_);
+    send.reached = in_place_.run(cell, *send.message, {start + send_time_, &origin_of_plain_send},
+                                 true, nullptr);
+  }
+  return end_send(cell, std::move(send), start, true);
+}
+
+// A timer has no ids yet, and gets none once the node stops.
+bool lane::may_begin(key_message& message, time_point now) const {
+  if ((message.is_call() && call_of(message).deadline <= now) ||
+      (message.attributes && asks_for_router(*message.attributes)) ||
+      (worker_ != nullptr && worker_->open_requests() >= options_.max_open))
+    return false;
+  if (!calls_.is_open()) {
+    const caf::actor published = slot_.handle.get();
+    if (!published || (published.address() != setup_->queue->worker && needs_messages(published)))
+      return false;
+  }
+  return message.ids.request ||
+         !prepare_message(*keys_.host, message.ids.request, message.ids.trace, nullptr);
+}
+
+inline bool lane::may_suspend(time_point now) const {
+  const worker_queue& queue = *setup_->queue;
+  const std::size_t open = slot_.suspended.load(std::memory_order_relaxed) +
+                           queue.suspended.load(std::memory_order_relaxed);
+  return open < options_.max_suspended && !queue.awaits_many_calls() &&
+         !queue.gate.is_pacing(now) && !own_gate_.is_pacing(now);
+}
+
+// Without `is_timed`, `start` may be up to a tick too early.
+[[gnu::noinline]] lane::key_fate lane::end_send(key_cell& cell, ended_send send, time_point start,
+                                                bool is_timed) {
+  const duration elapsed = (is_timed ? measure(start) : read_clock()) - start;
+  if (!is_timed) {
+    loop_.end_run();
+    timing_.sample_soon();
+  }
+  if (send.reached != handler_turn::outcome::succeeded || elapsed > options_.max_quick_time)
+    return hand_over_send(cell, std::move(send), start);
+  if (!is_timed && elapsed < min_noticed_time) {
+    successes_.add_untimed(true);
+  } else {
+    count_success(elapsed, is_timed && is_sample_, true);
+  }
+  return send.keeps_key ? key_fate::kept : key_fate::passed_on;
+}
+
+[[gnu::noinline]] lane::key_fate lane::hand_over_send(key_cell& cell, ended_send send,
+                                                      time_point start) {
+  key_requests& requests = keys_.requests();
+  const bool has_failed = send.reached != handler_turn::outcome::succeeded;
+  if (has_failed && !send.keeps_key) {  // Nothing can run it again.
+    const caf::error reason = in_place_.take_failure();
+    requests.reject(cell, std::move(send.message), reason ? to_error(reason) : lost_key());
+    return key_fate::passed_on;
+  }
+  const std::shared_ptr<key_request> request =
+      requests.record_of(cell, std::move(send.message), start);
+  request->worker = &slot_.path;
+  request->attempt_start = start;
+  // Nobody reads the response to a send.
+  attempt_outcome outcome =
+      has_failed ? attempt_outcome(in_place_.take_failure()) : request->request;
+  const bool may_run_again = has_failed && saves_;
+  if (!may_run_again || requests.take_key(*request)) hand_over(*request, std::move(outcome));
+  return may_run_again || !send.keeps_key ? key_fate::passed_on : key_fate::kept;
+}
+
+// The router may want to see each message from now on.
+[[gnu::noinline]] void lane::hand_over(key_request& request, attempt_outcome&& outcome) {
+  if (!is_closed_) report_successes();
+  keys_.requests().hand_over(request, std::move(outcome), routes());
+  samples_ = skips_sends_ = false;
+}
+
+inline void lane::run_call(key_cell& cell, key_request& call, time_point start, bool is_timed,
+                           bool has_timers) {
+  const std::shared_ptr<key_request> alive = call.self;
+  keys_.requests().begin(call, slot_.path, start);
+  any_value response;
+  handler_turn::outcome reached{};
+  {
+    const running_handler running(*this, start, call.deadline);
+    reached = in_place_.run(cell, call, {call.deadline, &call.origin}, has_timers, &response);
+  }
+  if (reached == handler_turn::outcome::failed) [[unlikely]]
+    return end_call(call, in_place_.take_failure(), start, is_timed);
+  if (is_timed || loop_.has_ticked()) return end_call(call, std::move(response), start, is_timed);
+  if (!key_requests::claim(call)) return;
+  successes_.add_untimed(call.origin.source != call_origin::kind::caller);
+  keys_.requests().succeed(call, std::move(response), start, routes());
+}
+
+[[gnu::noinline]] void lane::end_call(key_request& call, attempt_outcome&& outcome,
+                                      time_point start, bool is_timed) {
+  const time_point now = is_timed ? measure(start) : read_clock();
+  if (!is_timed) loop_.end_run();
+  if (call.timed == key_request::timing::none && is_timed) call.timed = key_request::timing::exact;
+  complete(call, std::move(outcome), now);
+}
+
+[[gnu::noinline, gnu::flatten]] void lane::run_turn(const std::shared_ptr<key_request>& request,
+                                                    time_point start, bool is_suspending) {
+  key_requests& requests = keys_.requests();
+  if (!requests.take_key(*request)) return;
+  const bool is_timed = request->timed != key_request::timing::none;
+  if (is_suspending) key_requests::count_suspension(*request, slot_.suspended);
+  requests.begin(*request, slot_.path, start);
+  lane_turn& begun = turns_.take();
+  try {
+    const running_handler running(*this, start, request->deadline);
+    is_screened() ? start_screened(begun, request, start) : begun.start(request);
+  } catch (...) {
+    begun.crash(in_place_.report_crash(request->ids.request));
+  }
+  settle(begun, start, is_timed, request->origin.is_admitted);
+}
+
+// An exception of the seam is a crash of the worker, and not of the entity.
+[[gnu::cold, gnu::noinline]] void lane::start_screened(lane_turn& begun,
+                                                       const std::shared_ptr<key_request>& request,
+                                                       time_point now) {
+  const service_job job{.id = request->ids.request,
+                        .trace = request->ids.trace,
+                        .deadline = request->deadline,
+                        .request = enclose<key_envelope>(request->request, request),
+                        .attributes = request->attributes,
+                        .sent = request->start,
+                        .origin = request->origin};
+  const request_screen* const screen = setup_->screen.get();
+  begun.take_over(request);
+  const result<fatal_mark> mark =
+      screen != nullptr ? screen->check(job, seam_ != nullptr && is_poisoned(job)) : fatal_mark();
+  if (!mark) return begun.crash(error_with_cause(mark.error()));
+  begun.mark = *mark;
+  const marked_scope marked(screen, *mark);
+  try {
+    if (error injected = seam_ != nullptr ? seam_->before_handler(job, now) : error())
+      return begun.crash(handler_failure(std::move(injected)));
+  } catch (...) {
+    return begun.crash(worker_->crash(job.id));
+  }
+  begun.start(request);
+  if (seam_ != nullptr) seam_->after_handler();
+}
+
+[[gnu::noinline, gnu::flatten]] void lane::resume(lane_turn& resumed) {
+  loop_.count_message();
+  if (!resumed.claim()) return;
+  const bool is_timed = !samples_ || !timing_.skips_message();
+  is_sample_ = is_timed && samples_ && timing_.takes_sample();
+  if (!timing_.is_quick()) loop_.share();
+  const time_point start = is_timed ? read_clock() : loop_.now();
+  while (resumed.has_next() && !owes_time()) {
+    try {
+      const running_handler running(*this, start, start + send_time_);
+      resumed.run_next();
+    } catch (...) {
+      const std::shared_ptr<key_request>& request = resumed.unanswered();
+      resumed.crash(in_place_.report_crash(request ? request->ids.request : request_id{}));
+    }
+  }
+  settle(resumed, start, is_timed, true);
+}
+
+inline void lane::settle(lane_turn& turn_that_ran, time_point start, bool is_timed,
+                         bool is_later_work) {
+  const bool knows_time = is_timed || loop_.has_ticked();
+  if (knows_time) {
+    const time_point end = is_timed ? measure(start) : read_clock();
+    if (!is_timed) timing_.sample_soon();
+    if (!is_timed || (worker_ != nullptr && (owes_time() || worker_->ending().has_begun())))
+      loop_.end_run();
+    if (is_later_work && end - start > (is_timed ? max_short_handler : min_noticed_time))
+      calls_.record_later_work(gate(), start, end);
+  }
+  if (turn_that_ran.has_outcome()) {
+    const std::shared_ptr<key_request>& request = turn_that_ran.unanswered();
+    if (!knows_time && (request->timed != key_request::timing::none ||
+                        request->deadline <= start + min_time_without_clock))
+      read_clock();
+    if (owes_time()) {
+      paused_.emplace_back(request, std::move(turn_that_ran.outcome_of_request()));
+    } else {
+      complete(*request, std::move(turn_that_ran.outcome_of_request()), loop_.now());
+    }
+    turn_that_ran.forget_request();
+  }
+  if (owes_time()) [[unlikely]]
+    return paused_turns_.push_back(&turn_that_ran);
+  turns_.leave(turn_that_ran);
+}
+
+// The work of a simulated node that has crashed meanwhile has no result.
+void lane::end_pause() {
+  for (auto& [request, outcome] : std::exchange(paused_, {})) {
+    if (!calls_.has_router()) outcome = caf::make_error(caf::sec::request_receiver_down);
+    complete(*request, std::move(outcome), keys_.now());
+  }
+  for (lane_turn* const each : std::exchange(paused_turns_, {})) turns_.leave(*each);
+  if (!is_closed_) report_successes();
+}
+
+void lane::close() {
+  is_closed_ = true;
+  end_pause();
+  worker_ = nullptr;
+  seam_ = nullptr;
+}
+
+[[gnu::noinline]] void lane::complete(key_request& request, attempt_outcome&& outcome,
+                                      time_point now) {
+  if (!key_requests::claim(request)) return;
+  auto* const response = std::get_if<any_value>(&outcome);
+  const duration elapsed = now - request.start;
+  if (response == nullptr || now > request.deadline || elapsed > options_.max_quick_time ||
+      is_closed_)
+    return hand_over(request, std::move(outcome));
+  const bool is_background = request.origin.source != call_origin::kind::caller;
+  if (request.timed == key_request::timing::none && elapsed < min_noticed_time) {
+    successes_.add_untimed(is_background);
+  } else {
+    run_time_ = now - request.attempt_start;
+    count_success(elapsed, request.timed == key_request::timing::sample, is_background);
+  }
+  if (!request.spans.empty()) spans_.end_alone(request.spans, now);
+  // Whoever has the response may look at the breaker.
+  if (request.is_call() && !loop_.is_hot()) report_successes();
+  keys_.requests().succeed(request, std::move(*response), now, routes());
+}
+
+// A sample stands for the untimed messages before it, unless it was so slow that none like it went unnoticed.
+inline void lane::count_success(duration elapsed, bool is_sample, bool is_background) {
+  if (is_sample && elapsed < min_noticed_time) return successes_.add_sample(elapsed, is_background);
+  successes_.add(elapsed, is_background);
+}
+
+inline time_point lane::read_clock() {
+  loop_.set_now(keys_.now());
+  return loop_.now();
+}
+
+[[gnu::noinline]] time_point lane::measure(time_point start) {
+  const time_point end = read_clock();
+  run_time_ = end - start;
+  has_run_time_ = true;
+  timing_.record(run_time_);
+  if (worker_ != nullptr) setup_->queue->pace.record_run(run_time_ <= max_short_handler);
+  loop_.record(run_time_, is_sample_ ? lane_timing::mean_gap : 1);
+  refresh();
+  return end;
+}
+
+[[gnu::noinline]] void lane::report_successes() {
+  const std::uint64_t background = successes_.background();
+  const std::uint64_t of_callers = successes_.of_callers();
+  const std::uint64_t new_of_callers = of_callers - std::exchange(reported_of_callers_, of_callers);
+  const std::uint64_t count =
+      new_of_callers + background - std::exchange(reported_background_, background);
+  if (count > 0)
+    calls_.count_successes(setup_->queue, {count, run_time_, new_of_callers > 0}, routes());
+}
+
+}  // namespace troupe::detail

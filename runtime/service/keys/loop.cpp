@@ -1,0 +1,209 @@
+#include "runtime/service/keys/loop.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "runtime/service/keys/lane.hpp"
+#include "runtime/service/keys/loop_group.hpp"
+
+namespace troupe::detail {
+namespace {
+
+constexpr duration time_of_run = std::chrono::microseconds(200);
+constexpr std::size_t max_children = 256;
+constexpr std::uint64_t steps_between_shared = 8;
+constexpr std::size_t items_in_refill = 32;
+constexpr std::uint32_t min_messages_of_hot_period = 8;
+
+// Quicker handlers gain less from another thread than their messages lose on the way there, unless their entities keep to
+// small groups. Those hardly ever find each other busy.
+constexpr duration min_time_to_split = std::chrono::nanoseconds(400);
+constexpr std::uint32_t messages_for_one_busy_receiver = 32;
+
+}  // namespace
+
+loop::loop(loop_group& group, std::size_t index)
+    : group_(&group),
+      index_(index),
+      is_alone_(group.width() == 1),
+      has_offers_(&group.has_offers()) {
+  children_.reserve(max_children);
+}
+
+void loop::dedicate(lane& only) {
+  only_lane_ = &only;
+  entered_.push_back({.own = &only, .keys = nullptr});
+}
+
+[[gnu::noinline]] bool loop::add_child(key_cell& cell) noexcept {
+  const std::scoped_lock hold(child_lock_);
+  has_tree_ = children_.size() < max_children;
+  if (has_tree_) children_.push_back(&cell);
+  child_count_.store(children_.size(), std::memory_order_relaxed);
+  return has_tree_;
+}
+
+[[gnu::noinline]] key_cell* loop::pop_child() {
+  const std::scoped_lock hold(child_lock_);
+  if (children_.empty()) return nullptr;
+  key_cell* const child = children_.back();
+  children_.pop_back();
+  child_count_.store(children_.size(), std::memory_order_relaxed);
+  return child;
+}
+
+inline ready_item loop::pop_own() {
+  if (child_count_.load(std::memory_order_relaxed) > 0) [[unlikely]] {
+    if (key_cell* const child = pop_child()) return ready_item({child, ready_queue::sends});
+  }
+  return is_alone_ ? ring_.pop_alone() : ring_.pop();
+}
+
+inline ready_item loop::next() {
+  const std::uint64_t step = steps_.load(std::memory_order_relaxed) + 1;
+  steps_.store(step, std::memory_order_relaxed);
+  if (step % steps_between_shared != 0) [[likely]] {
+    if (const ready_item item = pop_own()) [[likely]]
+      return item;
+  }
+  return next_with_shared();
+}
+
+// A hot loop takes many at once, so that the lock of the group is no cost of each.
+[[gnu::noinline]] ready_item loop::next_with_shared() {
+  if (has_inbox_.load(std::memory_order_relaxed)) {
+    for (const ready_item item : group_->take_inbox(*this)) keep_or_return(item);
+  }
+  if (has_offers_->load(std::memory_order_relaxed)) {
+    const bool refills = runs_hot_ && ring_.size() < items_in_refill;
+    if (const ready_item item = group_->take(ring_, refills ? items_in_refill - 1 : 0)) return item;
+  }
+  return pop_own();
+}
+
+void loop::keep_or_return(ready_item item) {
+  if (!runs_hot_ || !ring_.push(item)) key_scheduler::put_back(item);
+}
+
+inline void loop::run_item(ready_item item) {
+  lane* own = only_lane_;
+  if (own == nullptr) {
+    key_scheduler& its_class = key_scheduler::of(item);
+    own = its_class.slot(index_).entered.load(std::memory_order_relaxed);
+    if (own == nullptr) [[unlikely]]
+      return run_in_new_lane(item, its_class);
+  }
+  item.is_turn() ? own->resume(item.turn()) : own->run(item.key());
+}
+
+[[gnu::noinline]] void loop::run_in_new_lane(ready_item item, key_scheduler& its_class) {
+  std::shared_ptr<local_keys> keys = its_class.keys();
+  lane* const own = keys ? keys->lane_at(*this) : nullptr;
+  if (own == nullptr) {
+    count_message();
+    return key_scheduler::put_back(item);
+  }
+  entered_.push_back({.own = own, .keys = std::move(keys)});
+  its_class.slot(index_).entered = own;
+  own->refresh();
+  item.is_turn() ? own->resume(item.turn()) : own->run(item.key());
+}
+
+[[gnu::hot, gnu::flatten]] bool loop::run(int& budget) {
+  ++runs_;
+  budget_ = budget - cost_of_message;
+  begin_run();
+  if (runs_hot_) hot_loop_of_thread = {.group = group_, .own = this};
+  ready_item item;
+  while ((item = next())) {
+    run_item(item);
+    if (budget_ <= 0) break;
+  }
+  hot_loop_of_thread = {};
+  if (!runs_hot_) leave_lanes();
+  budget = budget_;
+  ++runs_;
+  return item || !group_->try_sleep(*this);
+}
+
+[[gnu::noinline]] void loop::begin_run() {
+  const time_point tick = tick_time_.load(std::memory_order_relaxed);
+  const bool has_new_tick = std::exchange(tick_, tick) != tick;
+  const bool was_hot = std::exchange(runs_hot_, is_hot_.load(std::memory_order_relaxed));
+  if (runs_hot_) now_ = std::max(now_, tick);
+  if (has_new_tick || was_hot != runs_hot_) {
+    is_first_period_ = !was_hot;
+    begin_period();
+  }
+  for (const entered_lane& each : entered_) each.own->refresh();
+}
+
+void loop::begin_period() {
+  if (!is_first_period_ && messages_ < min_messages_of_hot_period) runs_hot_ = false;
+  has_tree_ = false;
+  if (runs_hot_) {
+    // They wait behind the others from now on, so that no line of children starves those.
+    for (std::size_t count = child_count_.load(std::memory_order_relaxed); count > 0; --count) {
+      if (key_cell* const child = pop_child())
+        keep_or_return(ready_item({child, ready_queue::sends}));
+    }
+    if (!is_alone_ && !is_first_period_) balance();
+  } else {
+    for (const ready_item item : take_items(SIZE_MAX)) key_scheduler::put_back(item);
+  }
+  messages_ = busy_receivers_ = 0;
+  leave_lanes();
+  if (!runs_hot_) group_->end_ticks(*this);
+}
+
+// The lanes report what they have done.
+void loop::leave_lanes() {
+  for (const entered_lane& each : entered_) each.own->report_successes();
+  if (only_lane_ != nullptr) return;
+  for (const entered_lane& each : entered_) each.keys->scheduler().slot(index_).entered = nullptr;
+  entered_.clear();
+}
+
+void loop::balance() {
+  const bool gains_by_threads = timing_.mean() >= min_time_to_split ||
+                                busy_receivers_ < messages_ / messages_for_one_busy_receiver;
+  gains_by_threads ? group_->spread(*this) : group_->gather(*this);
+}
+
+[[gnu::noinline]] void loop::share() {
+  if (runs_hot_ && !is_alone_ && backlog() > 0) group_->share(*this);
+}
+
+[[gnu::noinline]] void loop::record(duration elapsed, std::uint32_t weight) {
+  timing_.record(elapsed);
+  budget_ -= static_cast<int>(std::min(elapsed * weight, time_of_run) * full_budget / time_of_run);
+  if (!runs_hot_ && group_->can_heat() && timing_.completes_burst(now_)) group_->heat(*this);
+  if (has_ticked()) budget_ = 0;
+}
+
+std::vector<ready_item> loop::take_items(std::size_t count) {
+  std::vector<ready_item> items;
+  while (items.size() < count) {
+    const ready_item item = ring_.pop();
+    if (!item) break;
+    items.push_back(item);
+  }
+  const std::scoped_lock hold(child_lock_);
+  // The oldest children have the largest trees.
+  const auto end = children_.begin() +
+                   static_cast<std::ptrdiff_t>(std::min(children_.size(), count - items.size()));
+  for (auto child = children_.begin(); child != end; ++child)
+    items.emplace_back(ready_key{*child, ready_queue::sends});
+  children_.erase(children_.begin(), end);
+  child_count_.store(children_.size(), std::memory_order_relaxed);
+  return items;
+}
+
+}  // namespace troupe::detail

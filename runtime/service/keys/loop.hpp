@@ -1,0 +1,161 @@
+#pragma once
+
+#include <troupe/ids.hpp>
+#include <troupe/interface.hpp>
+#include <troupe/support/thread_stripe.hpp>
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "runtime/service/keys/lane_timing.hpp"
+#include "runtime/service/keys/ready_ring.hpp"
+#include "runtime/service/worker/worker_lane.hpp"
+#include "runtime/shared/spin_lock.hpp"
+
+namespace troupe::detail {
+
+class key_scheduler;
+class lane;
+class local_keys;
+class loop;
+class loop_group;
+
+/// The hot loop that this thread runs, if there is one.
+struct hot_loop {
+  const loop_group* group = nullptr;
+  loop* own = nullptr;
+};
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
+inline constinit thread_local hot_loop hot_loop_of_thread;
+
+/// Runs the ready entities and turns of all classes of its group, one at a time. docs/design/entities.md describes it.
+///
+/// A *cold* loop takes each item from the queue of its class, and reads the clock for each message. After a burst it is *hot*:
+/// what its handlers make ready goes to its own ring, and the watchdog's ticks tell it the time. If it stands still for a
+/// tick, the watchdog returns its items to their classes.
+///
+/// One thread at a time runs it. Only that thread calls its functions, unless they say otherwise.
+// NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): what threads write has its own cache line
+class alignas(2 * cache_line_bytes) loop : public interface {
+ public:
+  /// What a loop may do before other actors get its thread.
+  static constexpr int full_budget = worker_lane::turn_budget;
+  static constexpr int cost_of_message = full_budget / 256;
+
+  /// Runs items until none is ready or the budget is used up. Returns false if the loop has fallen asleep; another thread
+  /// may then have woken it and run it already.
+  [[nodiscard]] bool run(int& budget);
+
+  // For senders, while it is hot. After false, the item must go to the queue of its class.
+  [[nodiscard]] bool add(ready_key key) noexcept {
+    return (has_tree_ && key.queue == ready_queue::sends && add_child(*key.cell)) ||
+           ring_.push(ready_item(key));
+  }
+  [[nodiscard]] bool add(lane_turn& resumed) noexcept { return ring_.push(ready_item(resumed)); }
+  /// For the first send to an entity that a handler has just made. The newest child runs first, and so does what it sets
+  /// off until the next tick. So a tree of entities stays small and in the cache.
+  [[nodiscard]] bool add_child(key_cell& cell) noexcept;
+  [[nodiscard]] std::size_t backlog() const noexcept {
+    return ring_.size() + child_count_.load(std::memory_order_relaxed);
+  }
+  void note_busy_receiver() noexcept { ++busy_receivers_; }
+
+  // For lanes.
+  /// The latest time that it knows. While it is hot, that may be a tick ago.
+  [[nodiscard]] time_point now() const noexcept { return now_; }
+  void set_now(time_point time) noexcept { now_ = time; }
+  [[nodiscard]] bool is_hot() const noexcept { return runs_hot_; }
+  /// Whether there has been a tick since this run began, or the order to cool.
+  [[nodiscard]] bool has_ticked() const noexcept {
+    return tick_time_.load(std::memory_order_relaxed) != tick_;
+  }
+  [[nodiscard]] bool has_budget() const noexcept { return budget_ > 0; }
+  void count_quick_send() noexcept { ++messages_; }
+  void count_message() noexcept {
+    budget_ -= cost_of_message;
+    ++messages_;
+  }
+  void end_run() noexcept { budget_ = 0; }
+  /// For a handler that has ended at `now`. It stands for `weight` messages.
+  void record(duration elapsed, std::uint32_t weight);
+  [[nodiscard]] bool has_other_work() const noexcept {
+    return backlog() > 0 || has_offers_->load(std::memory_order_relaxed);
+  }
+  /// Precedes a handler that outlasts a wake-up: an idle sibling gets half of the ring.
+  void share();
+  [[nodiscard]] std::size_t index() const noexcept { return index_; }
+
+ protected:
+  loop(loop_group& group, std::size_t index);
+
+  /// Sees to it that `run` is called. For any thread, without a lock.
+  virtual void wake() = 0;
+  /// Whether it would run at once. For any thread, under the lock of the group.
+  [[nodiscard]] virtual bool is_available() const noexcept { return true; }
+  /// From now on it runs only this lane, which its owner keeps alive.
+  void dedicate(lane& only);
+  [[nodiscard]] const std::atomic<bool>& awake_flag() const noexcept { return is_awake_; }
+
+ private:
+  friend loop_group;
+
+  struct entered_lane {
+    lane* own = nullptr;
+    std::shared_ptr<local_keys> keys;
+  };
+
+  void begin_run();
+  void begin_period();
+  void leave_lanes();
+  void balance();
+  [[nodiscard]] ready_item next();
+  [[nodiscard]] ready_item next_with_shared();
+  [[nodiscard]] ready_item pop_own();
+  [[nodiscard]] key_cell* pop_child();
+  void run_item(ready_item item);
+  void run_in_new_lane(ready_item item, key_scheduler& its_class);
+  void keep_or_return(ready_item item);
+  /// Removes so many of its items, or all. For any thread if it has siblings.
+  [[nodiscard]] std::vector<ready_item> take_items(std::size_t count);
+
+  loop_group* const group_;
+  const std::size_t index_;
+  const bool is_alone_;
+  const std::atomic<bool>* const has_offers_;
+  lane* only_lane_ = nullptr;
+  std::vector<entered_lane> entered_;  // those that it has run in this period
+  time_point now_;
+  time_point tick_;  // the latest that it has seen
+  int budget_ = 0;
+  bool runs_hot_ = false;
+  bool has_tree_ = false;  // Its handlers have made entities in this period.
+  // Of this period, which is from one tick to the next.
+  std::uint32_t messages_ = 0;
+  std::uint32_t busy_receivers_ = 0;
+  bool is_first_period_ = true;
+  lane_timing timing_;
+
+  // It writes these, and others read them.
+  std::atomic<std::uint64_t> steps_ = 0;
+  std::atomic<std::uint64_t> runs_ = 0;  // It is odd during `run`.
+  std::atomic<std::size_t> child_count_ = 0;
+  spin_lock child_lock_;  // No other lock is taken under it.
+  std::vector<key_cell*> children_;
+
+  // They are written under the lock of the group. The atomics may be read without it.
+  std::atomic<time_point> tick_time_ = time_point{};
+  std::atomic<bool> is_hot_ = false;
+  std::atomic<bool> is_awake_ = false;  // It will look at all queues before it sleeps.
+  std::atomic<bool> has_inbox_ = false;
+  bool is_ticked_ = false;   // It is hot, or has not yet noticed that it is cold.
+  bool is_counted_ = false;  // as work for which a stop of the node waits
+  std::uint64_t steps_at_tick_ = 0;
+  std::vector<ready_item> inbox_;  // from siblings
+
+  ready_ring ring_;
+};
+
+}  // namespace troupe::detail
