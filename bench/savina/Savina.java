@@ -471,7 +471,10 @@ public final class Savina extends Problems {
           yield Behaviors.empty();
         }
         case "pairs" -> pairs(context, size, sumOf(context, PAIRS));
-        default -> throw new IllegalArgumentException(name);
+        default -> {
+          Applications.start(context, name, size, result);
+          yield Behaviors.empty();
+        }
       };
     }
   }

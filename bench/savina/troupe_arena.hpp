@@ -45,6 +45,13 @@ class arena {
     if (!known.has_value()) known = host_.add_keyed<Worker>(name, settings);
     return std::any_cast<keyed_service<Worker>>(known);
   }
+  /// The same for a class whose actors are only spawned, which needs no default constructor.
+  template <class Worker>
+  keyed_service<Worker> spawned(const std::string& name) {
+    std::any& known = services_[name];
+    if (!known.has_value()) known = host_.add_spawned<Worker>(name);
+    return std::any_cast<keyed_service<Worker>>(known);
+  }
   template <class Worker>
   actor_ref<Worker> spawn(const std::string& name) {
     return service_of<Worker>(name).new_key();

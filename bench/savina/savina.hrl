@@ -1,0 +1,24 @@
+%% The constants of problems.hpp.
+-define(RING_LENGTH, 100).
+-define(CREATURES, 100).
+-define(PEERS, 120).
+-define(READERS, 20).
+-define(SEATS, 20).
+-define(ACCOUNTS, 1000).
+-define(OPENING_BALANCE, 1000000).
+-define(STRIPS, 100).
+-define(SOLVERS, 20).
+-define(DISTRIBUTED_ROWS, 4).
+-define(PRIMES_IN_FILTER, 1000).
+-define(MAX_SORTED_ALONE, 2048).
+-define(SKYNET_WIDTH, 10).
+-define(PAIRS, 8).
+-define(RECEIVERS, 60).
+-define(SUPPLIERS, 40).
+-define(CONSUMERS, 20).
+-define(BUFFER_CAPACITY, 50).
+-define(SERIES, 10).
+-define(CHANNELS, 8).
+-define(STAGES_IN_CHANNEL, 3).
+-define(TAPS, 16).
+-define(FIRST_TERM, (1 bsl 22)).
