@@ -104,6 +104,14 @@ std::vector<actor_ref<relay>> rings_of_keys(node& host, const service_options& s
   return close_rings([&](const std::string& member) { return relays.for_key(member); });
 }
 
+std::vector<actor_ref<relay>> rings_of_two_classes(node& host) {
+  const auto first = host.add_keyed<relay>("first");
+  const auto second = host.add_keyed<relay>("second");
+  return close_rings([&](const std::string& member) {
+    return (member.starts_with("first") ? first : second).for_key(member);
+  });
+}
+
 template <class Relay>
 std::vector<actor_ref<Relay>> rings_of_names(node& host) {
   const auto relays = host.add_keyed<Relay>("relays", {}, [](const std::string& key) {
@@ -259,6 +267,7 @@ void run(std::string_view name, int count) {
   node host(settings);
   if (name == "send") count_sends(rings_of_services(host), count);
   if (name == "send_to_key") count_sends(rings_of_keys(host), count);
+  if (name == "send_between_classes") count_sends(rings_of_two_classes(host), count);
   if (name == "send_validated")
     count_sends(rings_of_keys(host, {.interceptors = {token_validator(count)}}), count);
   if (name == "send_with_objective")

@@ -36,6 +36,8 @@ WORKLOADS = {
     "pipeline": Workload(10_450, 1024),
     "send": Workload(4_500, 1000, program="actor-workloads"),
     "send_to_key": Workload(700, 1000, program="actor-workloads"),
+    "send_between_classes": Workload(700, 1000, program="actor-workloads"),
+    "send_on_member": Workload(2_400, 1000),
     "send_validated": Workload(9_000, 1000, program="actor-workloads"),
     "send_with_objective": Workload(1_200, 1000, program="actor-workloads"),
     "send_traced": Workload(5_700, 1000, program="actor-workloads"),

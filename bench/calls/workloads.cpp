@@ -143,6 +143,44 @@ std::function<void(int)> prepare(node& host, std::string_view name) {
   count_calls([&](int calls) { await_calls(callers, calls); }, count);
 }
 
+/// One of two entities with `save` that send a number of hops to each other.
+struct member_relay {
+  service<count_message, success> other;
+  std::latch* const* running;
+  count_message hops = {};
+
+  void operator()(const count_message& left) {
+    hops.set_value(hops.value() + 1);
+    if (left.value() == 0) return (*running)->count_down();
+    count_message next;
+    next.set_value(left.value() - 1);
+    if (const error problem = other.send(std::move(next))) fail(problem.text);
+  }
+  [[nodiscard]] count_message save() const { return hops; }
+  void restore(const count_message& saved) { hops = saved; }
+};
+
+[[noreturn]] void count_sends_on_member(const options& settings, int count) {
+  cluster_node host(settings);
+  std::latch* running = nullptr;
+  cluster_service<count_message, success> relays;
+  relays = host.add_keyed<member_relay>("relays", {}, [&](const std::string& key) {
+    return member_relay{relays.for_key(std::to_string(std::stoi(key) ^ 1)), &running};
+  });
+  const auto pass_tokens = [&](int hops) {
+    std::latch tokens(client_count);
+    running = &tokens;
+    count_message first;
+    first.set_value(hops - 1);
+    for (int ring = 0; ring < client_count; ++ring) {
+      if (const error problem = relays.for_key(std::to_string(2 * ring)).send(first))
+        fail(problem.text);
+    }
+    tokens.wait();
+  };
+  count_calls(pass_tokens, count);
+}
+
 // Both nodes are in this process, and linked by TCP.
 [[noreturn]] void count_remote_calls(options settings, int count) {
   settings.cluster.listen = "127.0.0.1:0";
@@ -185,6 +223,7 @@ std::function<void(int)> prepare(node& host, std::string_view name) {
   settings.node.scheduler_threads = 1;
   settings.store.file = "store.sqlite";
   if (name == "key") count_key_calls(settings, count);
+  if (name == "send_on_member") count_sends_on_member(settings, count);
   if (name == "remote") count_remote_calls(settings, count);
   if (name == "pipeline") count_items(settings, std::int64_t{count} * client_count);
   std::vector<module_definition> modules;

@@ -337,14 +337,38 @@ error cluster_client::post(detail::any_value&& message, const detail::shared_att
   detail::outgoing_request request = request_for_send(std::move(message), attributes);
   error problem = prepare(request);
   if (!problem) {
-    if (std::optional<error> outcome = post_on_this_node(*target_, key_, request, mode))
+    if (std::optional<error> outcome = post_on_this_node(*target_, key_, request, mode)) {
+      if (!*outcome && !key_.empty() && !attributes) note_local_send();
       return *std::move(outcome);
+    }
     problem = post_to_cluster(*target_, key_, request, mode);
   }
   if (!problem) return {};
   if (mode != detail::send_mode::if_room || problem.code != errc::overloaded)
     losses()->count(problem);
   return detail::not_run(std::move(problem));
+}
+
+void cluster_client::note_local_send() {
+  constexpr std::uint8_t sends_to_keep_cell = 2;
+  std::uint8_t sends = local_sends_.load(std::memory_order_relaxed);
+  if (sends == sends_to_keep_cell || !local_sends_.compare_exchange_strong(sends, sends + 1) ||
+      sends + 1 < sends_to_keep_cell || target_->calls.priority != call_priority::normal)
+    return;
+  kept_cell_ = key_in_memory();
+  cell_.store(kept_cell_.get(), std::memory_order_release);
+}
+
+bool cluster_client::try_post(void* message, const detail::value_operations& operations) {
+  detail::key_cell* const cell = cell_.load(std::memory_order_acquire);
+  return cell != nullptr && !has_open_messages(*target_, key_) &&
+         cell->try_post(message, operations);
+}
+
+error cluster_client::post_moved(void* message, const detail::value_operations& operations,
+                                 const detail::shared_attributes& attributes) {
+  if (!attributes && try_post(message, operations)) return {};
+  return post(operations.share(message), attributes, detail::send_mode::plain);
 }
 
 // A new key is one of this node, so that its parent can watch it.

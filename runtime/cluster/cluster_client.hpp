@@ -35,6 +35,9 @@ class cluster_client final : public detail::standalone_client, public detail::dr
   [[nodiscard]] error invalidate(const detail::any_value& request) override;
   [[nodiscard]] error post(detail::any_value&& message, const detail::shared_attributes& attributes,
                            detail::send_mode mode) override;
+  [[nodiscard]] error post_moved(void* message, const detail::value_operations& operations,
+                                 const detail::shared_attributes& attributes) override;
+  [[nodiscard]] bool try_post(void* message, const detail::value_operations& operations) override;
   [[nodiscard]] std::shared_ptr<detail::lost_messages> losses() const override {
     return target_->hub->losses_of(target_->service);
   }
@@ -53,6 +56,7 @@ class cluster_client final : public detail::standalone_client, public detail::dr
 
  private:
   [[nodiscard]] wire::Watch watch_record() const;
+  void note_local_send();
   /// Checks a call or a send, and completes its ids and attributes.
   [[nodiscard]] error prepare(detail::outgoing_request& request);
   [[nodiscard]] error try_send(detail::outgoing_request& request,
@@ -61,6 +65,10 @@ class cluster_client final : public detail::standalone_client, public detail::dr
   const std::shared_ptr<const target> target_;
   const std::string key_;
   std::atomic<bool> is_unused_ = false;  // It stems from `new_key`, and has had no message.
+  // A handle that sends to an entity of this node more than once keeps its cell. The gate of that cell notices a move.
+  std::atomic<std::uint8_t> local_sends_ = 0;
+  std::atomic<detail::key_cell*> cell_ = nullptr;
+  std::shared_ptr<detail::key_cell> kept_cell_;  // is written once, before `cell_`
 };
 
 /// Sends an invalidation to the other members that offer the service, without waiting for them.

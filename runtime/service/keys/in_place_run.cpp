@@ -133,7 +133,8 @@ void in_place_run::apply_session(key_cell& cell) {
 
 bool in_place_run::may_borrow(const key_cell& cell) const {
   const worker_owner* const owner = std::get_deleter<worker_owner>(cell.worker);
-  return owner != nullptr && cell.has_bytes() && !owner->first_state && owner->has_saved &&
+  return owner != nullptr && cell.has_bytes() && !cell.is_stored() && !owner->first_state &&
+         owner->has_saved &&
          owner->origin == keys_.setup().runners.origin;
 }
 
@@ -168,6 +169,7 @@ bool in_place_run::may_borrow(const key_cell& cell) const {
     const bool ends_state = has_context_ && (session_->is_erased || session_->is_released);
     if (reached == outcome::succeeded && !ends_state && !worker.only_reads(content_of(message)))
       bytes = worker.save();
+    if (reached == outcome::succeeded && keys_.setup().cluster) reached = check_in_cluster(bytes);
     if (reached == outcome::failed) std::ignore = fail();
   } catch (...) {
     reached = crash();
@@ -179,6 +181,20 @@ bool in_place_run::may_borrow(const key_cell& cell) const {
     renew_session();
   }
   return reached;
+}
+
+inline in_place_run::outcome in_place_run::check_in_cluster(std::optional<std::string>& bytes) {
+  key_state changed;
+  const auto exchange = [&] {
+    changed.bytes.swap(bytes);
+    if (has_context_) changed.timers.swap(session_->timers);
+  };
+  exchange();
+  error problem = keys_.setup().cluster->check(changed, false);
+  exchange();
+  if (!problem) return outcome::succeeded;
+  failure = std::move(problem);
+  return outcome::failed;
 }
 
 inline bool in_place_run::end_borrow(key_cell& cell) const {
@@ -214,6 +230,7 @@ inline bool in_place_run::give_back(key_cell& cell, std::shared_ptr<void>& worke
   }
   cell.worker.swap(worker);
   if (bytes) cell.extras->bytes.swap(bytes);
+  ++cell.extras->version;
   if (has_context_) cell.extras->timers.swap(session_->timers);
   return true;
 }

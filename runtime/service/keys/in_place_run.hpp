@@ -56,6 +56,7 @@ class in_place_run final : private handler_turn {
   [[nodiscard]] outcome end_session(key_cell& cell, outcome reached);
   void apply_session(key_cell& cell);
   void renew_session();
+  [[nodiscard]] outcome check_in_cluster(std::optional<std::string>& bytes);
   [[nodiscard]] outcome fail();
   [[nodiscard]] outcome crash();
   void end_key(key_cell& cell, const key_end& reason) const;

@@ -34,6 +34,17 @@ bool unlock_unchanged(key_cell& cell) noexcept {
   return false;
 }
 
+bool passes_gate_of_memory(key_cell& cell, key_message& message) {
+  const key_gate& gate = cell.keys().gate();
+  return (!message.is_call() || gate.is_open_at(call_of(message).sent)) &&
+         gate.admits(cell, message.kind != message_kind::notice);
+}
+
+// The gate of a service that has closed admits nothing.
+[[gnu::noinline]] bool passes_open_gate(key_cell& cell, key_message& message) {
+  return cell.open_gate != 0 && !cell.is_stored() && passes_gate_of_memory(cell, message);
+}
+
 /// A key that is alive or busy is kept already.
 void keep(key_cell& cell) {
   cell.pin();
@@ -75,7 +86,7 @@ bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind ki
   loop* const near = keys_.scheduler().near();
   const bool is_send = kind <= message_kind::timer;
   cell.lock.lock();
-  if (keys_.is_restricted()) [[unlikely]]
+  if (keys_.is_restricted() && !passes_open_gate(cell, message)) [[unlikely]]
     return unlock_unchanged(cell);
   const bool goes_first = !cell.is_busy() && may_go_first(kind, near);
   if (!goes_first && !(is_send && bounds_.has_room(cell.mailbox, kind, sender_waits))) [[unlikely]]
@@ -191,11 +202,7 @@ error check_overtaking_send(const key_cell& cell, const key_message& place,
 }
 
 bool passes_gate(key_cell& cell, key_message& message) {
-  if (!cell.is_stored()) {
-    const key_gate& gate = cell.keys().gate();
-    return (!message.is_call() || gate.is_open_at(call_of(message).sent)) &&
-           gate.admits(cell, message.kind != message_kind::notice);
-  }
+  if (!cell.is_stored()) return passes_gate_of_memory(cell, message);
   const remote_request* const remote = remote_part_of(message);
   return remote != nullptr && is_stored_by(cell, remote->committer());
 }

@@ -101,10 +101,9 @@ class alignas(2 * cache_line_bytes) lane {
   const suspension_test suspends_;  // null if no handler does
   const bool saves_ = keys_.setup().saves();
   const bool runs_in_place_ = !saves_ && !options_.is_blocking;
-  // The cluster checks and counts the changes of a saved state, and an idle time needs the clock.
-  const bool has_quick_sends_ = options_.max_open == SIZE_MAX &&
-                                !(saves_ && keys_.setup().cluster) &&
-                                keys_.setup().options.idle_time <= duration{0};
+  // An idle time needs the clock.
+  const bool has_quick_sends_ =
+      options_.max_open == SIZE_MAX && keys_.setup().options.idle_time <= duration{0};
   turn_pool turns_{keys_.setup().runners, setup_, keys_.scheduler()};
   in_place_run in_place_{keys_, turns_, *setup_};
   routing::call_spans spans_{options_.spans, keys_.parts().chain.get()};
