@@ -485,21 +485,28 @@ bool is_for_next_entity(const key_request& request, const error& problem) {
 
 }  // namespace
 
+[[gnu::noinline]] bool key_requests::keep_for_next_entity(key_request& request,
+                                                          const error& problem, time_point now,
+                                                          key_effects& effects) {
+  const std::lock_guard hold(request.cell->lock);
+  if (!is_for_next_entity(request, problem)) return false;
+  any_value content = request.request;
+  keys_.turns().put_back(*request.cell, make_message(message_kind::send, request.ids,
+                                                     request.attributes, &content, shared_content));
+  free_key(request, keys_.setup().saves() ? nullptr : &request.state, now, effects);
+  return true;
+}
+
 bool key_requests::give_back_key(key_request& request, any_result& response, time_point now,
                                  key_effects& effects) {
   const progress reached = request.handler.exchange(progress::responded);
-  if (keys_.setup().saves()) return give_back_saved_key(request, response, now, effects);
+  const bool saves = keys_.setup().saves();
+  const bool has_begun = saves ? request.is_worker_taken.load() : reached != progress::not_begun;
+  if (!response && !has_begun && keep_for_next_entity(request, response.error(), now, effects))
+    return false;
+  if (saves) return give_back_saved_key(request, response, now, effects);
   const std::lock_guard hold(request.cell->lock);
   if (request.is_kept_by_key) end_deferral(request);
-  if (!response && reached == progress::not_begun &&
-      is_for_next_entity(request, response.error())) {
-    any_value content = request.request;
-    keys_.turns().put_back(
-        *request.cell, make_message(message_kind::send, request.ids, request.attributes, &content,
-                                    shared_content));
-    free_key(request, &request.state, now, effects);
-    return false;
-  }
   if (reached == progress::begun) {
     request.is_outlived = true;
     keys_.turns().count_blocked_mailbox(*request.cell);
@@ -553,7 +560,8 @@ void key_requests::free_key(key_request& request, key_state* changed, time_point
   }
   if (cell.extras) {
     cell.extras->version += changed != nullptr ? 1 : 0;
-    cell.extras->busy_time += now - request.start;
+    const bool is_sample = request.timed == key_request::timing::sample;
+    cell.extras->busy_time += (now - request.start) * (is_sample ? lane_timing::mean_gap : 1);
   }
   keys_.turns().advance(cell, effects);
 }

@@ -79,6 +79,9 @@ class key_requests {
   void watch_deadline(key_request& request);
   void count_as_open(key_request& request) noexcept;
   void interrupt(key_request& request, const error& reason);
+  /// For a request that has failed before its handler. Returns whether it is back in the mailbox.
+  [[nodiscard]] bool keep_for_next_entity(key_request& request, const error& problem,
+                                          time_point now, key_effects& effects);
   /// Returns false if the request is a timer that will come again.
   [[nodiscard]] bool give_back_key(key_request& request, any_result& response, time_point now,
                                    key_effects& effects);
