@@ -49,7 +49,8 @@ check_failover() {
 }
 
 check_key_restarts() {
-  key_trial restart && key_trial restart --recovery store && key_trial upgrade && key_trial rollback
+  key_trial restart && key_trial restart --recovery store && key_trial upgrade && key_trial rollback &&
+    key_trial upgrade --defaults && key_trial rollback --defaults
 }
 
 check_shop() { key_trial shop; }
