@@ -25,6 +25,11 @@ std::shared_ptr<key_cell> parent_of(const call_context& context) {
   return cell;
 }
 
+void log_giving_up(const local_keys& keys, const error& problem) {
+  if (keys.may_log_failure())
+    keys.log.warn("actor_gave_up", {{"service", keys.name()}, {"reason", problem.text}});
+}
+
 }  // namespace
 
 key_supervisor::key_supervisor(local_keys& keys, const key_setup& setup)
@@ -44,12 +49,14 @@ key_supervisor::key_supervisor(local_keys& keys, const key_setup& setup)
   return key_end::by(end_reason::failed, std::move(problem));
 }
 
+// Returns false if the child must end at once. A paused parent still waits for that, since the child may use its members.
 inline bool key_supervisor::adopt(std::shared_ptr<key_cell>&& parent, key_cell& child) {
   const std::lock_guard hold(parent->lock);
-  if (!parent->is_alive) return false;
+  const bool is_alive = parent->is_alive;
+  if (!is_alive && !parent->is_paused) return false;
   parent->own_life().children.push(*child.life);
   child.life->parent = std::move(parent);
-  return true;
+  return is_alive;
 }
 
 inline void key_supervisor::check_class(const spawn_order& order) const {
@@ -308,13 +315,20 @@ void key_supervisor::end_object(key_cell& cell, const std::shared_ptr<task_scope
   const bool gives_up = life.restarts && !life.will_start && event.reason == end_reason::failed;
   const std::optional<std::string> bytes =
       has_hook && cell.extras ? cell.extras->bytes : std::nullopt;
-  hold.unlock();
-  if (gives_up && keys_.may_log_failure())
-    keys_.log.warn("actor_gave_up", {{"service", keys_.name()}, {"reason", event.problem.text}});
-  if (has_hook) run_end_hook(cell, bytes, event, scope);
-  cell.worker.reset();
-  hold.lock();
-  if (life.will_start) {
+  if (has_hook) {
+    hold.unlock();
+    run_end_hook(cell, bytes, event, scope);
+    hold.lock();
+  }
+  if (life.children.first() == nullptr) {
+    hold.unlock();
+    if (gives_up) log_giving_up(keys_, event.problem);
+    cell.worker.reset();
+    hold.lock();
+  }
+  if (life.children.first() != nullptr) {
+    cell.phase = key_phase::parked;  // Its hook has spawned them. The last to end has it proceed.
+  } else if (life.will_start) {
     const time_point now = keys_.now();
     supervision::child_lifecycle& child = life.restarts->child;
     child.wait_until(now + child.next_pause(now, scope->random.uniform()));

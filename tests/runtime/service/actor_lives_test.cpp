@@ -887,5 +887,72 @@ TEST_F(an_actor, that_restarts_frees_its_arguments_at_its_end_although_a_handle_
   EXPECT_EQ(argument.use_count(), 1);
 }
 
+/// Its destructor runs a function of the test.
+struct mortal {
+  using requests = one_of<script>;
+  static constexpr failure_policy on_failure{.action = failure_action::end};
+
+  explicit mortal(std::function<void()> function) : at_destruction(std::move(function)) {}
+  ~mortal() { at_destruction(); }
+  mortal(const mortal&) = delete;
+  mortal& operator=(const mortal&) = delete;
+
+  void operator()(const script& act, call_context& context) const { act(context); }
+
+  std::function<void()> at_destruction;
+};
+
+TEST_F(an_actor, that_is_monitored_during_its_destructor_gives_its_notice_afterwards) {
+  const auto watcher = spawn(plain_, "w");
+  actor_ref<mortal> actor;
+  actor = services_.add_spawned<mortal>("mortals").spawn([&] {
+    EXPECT_FALSE(actor.monitor(watcher));
+    events_.add("a is destroyed");
+  });
+  settle();
+  run(actor, erasure());
+  EXPECT_EQ(events_.take(), "a is destroyed, w saw finished");
+}
+
+TEST_F(an_actor, that_is_linked_during_its_destructor_takes_the_other_one_along) {
+  const auto other = spawn(plain_, "b");
+  actor_ref<mortal> actor;
+  actor = services_.add_spawned<mortal>("mortals").spawn([&] { EXPECT_FALSE(actor.link(other)); });
+  settle();
+  run(actor, crash());
+  EXPECT_EQ(state_of(other), "the actor has ended (link_ended): [only for operators] broken");
+}
+
+TEST_F(an_actor, that_is_stopped_outlives_a_child_that_its_handler_still_spawns) {
+  const auto parents = services_.add_spawned<mortal>("parents");
+  const auto children = services_.add_spawned<mortal>("children");
+  const auto bystander = parents.spawn([] {});
+  const auto parent = parents.spawn([this] { events_.add("p is destroyed"); });
+  settle();
+  run(parent, [&](call_context& context) {
+    bystander.stop();  // So the service of the parent takes its next steps first.
+    parent.stop();
+    children.spawn(context, [this] { events_.add("c is destroyed"); });
+  });
+  EXPECT_EQ(events_.take(), "c is destroyed, p is destroyed");
+}
+
+TEST_F(an_actor, ends_or_restarts_after_a_child_that_its_end_hook_spawns) {
+  const auto children = services_.add_spawned<mortal>("children");
+  const auto parent = spawn(hooked_, "p");
+  events_.at_end["p"] = [&](call_context& context) {
+    children.spawn(context, [this] { events_.add("c is destroyed"); });
+  };
+  parent.send(crash());
+  pass(1s);
+  EXPECT_EQ(events_.take(), "p starts, p failed for now, c is destroyed, p restarts 1");
+  parent.monitor(spawn(plain_, "v"), [this](const actor_down& /*down*/) {
+    events_.add("p has ended");
+    return 1;
+  });
+  run(parent, erasure());
+  EXPECT_EQ(events_.take(), "p finished, c is destroyed, p has ended");
+}
+
 }  // namespace
 }  // namespace troupe::test::lives
