@@ -11,12 +11,13 @@ namespace troupe::cluster {
 namespace {
 
 auto precedence_of(const wire::Member& record) {
-  return std::tuple(record.incarnation(), record.state(), record.node_id(), record.revision());
+  return std::tuple(record.incarnation(), record.state(), !record.unconfirmed(), record.node_id(),
+                    record.revision());
 }
 
 std::uint64_t digest_of(const member& listed) {
   if (listed.is_gone()) return 0;
-  const auto [incarnation, state, node_id, revision] = precedence_of(listed.record);
+  const auto [incarnation, state, is_confirmed, node_id, revision] = precedence_of(listed.record);
   return mix(mix(mix(node_id, incarnation), revision), static_cast<std::uint64_t>(state));
 }
 
@@ -94,6 +95,7 @@ void member_table::store(member& target, wire::Member record) {
   if (is_new_phase && !target.is_self && on_new_phase) on_new_phase(target.record, record);
   if ((was_gone && is_new_phase) || record.node_id() != target.record.node_id())
     target.vouches_until = time_point::min();
+  target.was_voter = target.is_voter();
   digest_ ^= digest_of(target);
   target.record = std::move(record);
   digest_ ^= digest_of(target);

@@ -26,6 +26,7 @@ struct member {
   bool is_self = false;
   std::optional<contact> link = {};
   bool is_suspect = false;
+  bool was_voter = false;  // for this node, before its present record
   std::optional<time_point> accused_since = {};  // since when a majority suspects it
   // See `membership::tenure_end`: for how long it vouches for this node, and this node for it.
   time_point vouches_until = time_point::min();
@@ -37,11 +38,11 @@ struct member {
   [[nodiscard]] bool has_left() const { return record.state() == wire::Member::LEFT; }
   /// Whether it is down or has left.
   [[nodiscard]] bool is_gone() const { return record.state() >= wire::Member::DOWN; }
-  /// Whether it is down, and still counts as a vote against everything.
+  /// Whether it is another member that is down, and a majority may not know that.
   [[nodiscard]] bool is_unconfirmed() const {
-    return record.state() == wire::Member::DOWN && record.unconfirmed();
+    return !is_self && record.state() == wire::Member::DOWN && record.unconfirmed();
   }
-  [[nodiscard]] bool is_voter() const { return is_up() || is_unconfirmed(); }
+  [[nodiscard]] bool is_voter() const { return is_up() || (was_voter && is_unconfirmed()); }
   [[nodiscard]] bool is_reachable() const {
     return is_self || (link && !link->is_overdue && link->node_id == record.node_id());
   }
@@ -58,7 +59,7 @@ inline constexpr std::size_t max_record_bytes = 60U << 10U;  // 256 of them fit 
 [[nodiscard]] bool is_older(const wire::Member& a, const wire::Member& b);
 
 /// The records of all members, this node included. Of two records with one name, the greater one by
-/// (incarnation, state, node id, revision) counts. So tables that have seen the same records are equal,
+/// (incarnation, state, confirmation, node id, revision) counts. So tables that have seen the same records are equal,
 /// in whatever order these came.
 class member_table {
  public:

@@ -165,7 +165,10 @@ void membership::accept_eviction() {
   for (auto& [name, peer] : table_.all()) peer.vouches_until = time_point::min();
   split_won_until_ = time_point::min();
   tenure_end_.reset();
-  update_self([](wire::Member& next) { next.set_state(wire::Member::DOWN); });
+  update_self([](wire::Member& next) {
+    next.set_state(wire::Member::DOWN);
+    next.set_unconfirmed(true);
+  });
   // The others may have declared it long before it has heard of that.
   if (self().record.join_number() != 0) table_.all().at(self().name()).since = last_majority_;
 }
@@ -428,6 +431,7 @@ void membership::update_self(const std::function<void(wire::Member&)>& change) {
   auto record = self().record;
   change(record);
   record.set_revision(record.revision() + 1);
+  if (record.state() != wire::Member::DOWN) record.clear_unconfirmed();
   table_.replace_self(std::move(record));
   broadcast(self());
 }

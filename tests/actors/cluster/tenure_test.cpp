@@ -159,10 +159,11 @@ class owners_of_which_one_misses_an_eviction : public owners {
   void SetUp() override {
     start_with(3);
     nodes.isolate({1});
-    wait(2s);
-    world.network.cut(0, 2);
-    ASSERT_TRUE(nodes.run_until([&] { return states(0) == "up down up"; }, 3s));
+    ASSERT_TRUE(nodes.run_until([&] { return states(0) == "up suspect up"; }, 2s));
+    wait(2700ms);
     nodes.isolate({2});
+    nodes[2].pause();
+    ASSERT_TRUE(nodes.run_until([&] { return states(0) == "up down up"; }, 1s));
     wait(10s);
   }
 };
@@ -171,6 +172,7 @@ TEST_F(owners_of_which_one_misses_an_eviction, do_not_shrink_to_the_one_that_kno
   EXPECT_EQ(states(0), "up down suspect");
   EXPECT_EQ(count_at(0, 0), "unavailable");
   world.network.heal();
+  nodes[2].resume();
   EXPECT_TRUE(come_to_agree());
   EXPECT_EQ(count_at(0, 0, 5s), "2");
 }
@@ -489,7 +491,7 @@ class drawn_splits : public cluster_fixture, public testing::WithParamInterface<
 // Members return together with others that are down, and do not know it yet, or just before a further cut.
 INSTANTIATE_TEST_SUITE_P(returns, drawn_splits, testing::Values(111U, 237U, 318U, 885U));
 // The cluster shrinks step by step, and then those meet that it has evicted.
-INSTANTIATE_TEST_SUITE_P(shrinks, drawn_splits, testing::Values(1490U, 1701U));
+INSTANTIATE_TEST_SUITE_P(shrinks, drawn_splits, testing::Values(149U, 1490U, 1701U));
 INSTANTIATE_TEST_SUITE_P(seed, drawn_splits, testing::Range(0U, sample_size(16, 2000)));
 
 TEST_P(drawn_splits, never_give_a_key_two_owners) {
