@@ -31,7 +31,7 @@ bool may_have_missed_a_voter(const std::map<std::string, member>& members,
   const duration vouched = membership::vouched_intervals * interval;
   time_point last_news = time_point::min();  // plus `vouched`
   for (const auto& [name, voter] : members) {
-    if (voter.is_up() && !agrees(voter)) last_news = std::max(last_news, voter.vouches_until);
+    if (voter.is_voter() && !agrees(voter)) last_news = std::max(last_news, voter.vouches_until);
   }
   return std::ranges::any_of(members, [&](const auto& named) {
     const member& peer = named.second;
@@ -217,7 +217,12 @@ membership::vote membership::count_votes(const member& counter, const opinion& a
   int lead = 0;
   bool all_heed_arbiter = true;
   const member* oldest = &counter;
-  const auto is_for = [&](const member& voter) { return !voter.is_unconfirmed() && agrees(voter); };
+  // One that was evicted has a say only while it shows that it knows.
+  const auto is_for = [&](const member& voter) {
+    return (!voter.is_unconfirmed() ||
+            (voter.is_reachable() && has_view(voter, table_.digest()))) &&
+           agrees(voter);
+  };
   for (const auto& [name, voter] : table_.all()) {
     if ((!voter.is_voter() || voter.is_self) && &voter != &counter) continue;
     lead += is_for(voter) ? 1 : -1;
@@ -225,7 +230,7 @@ membership::vote membership::count_votes(const member& counter, const opinion& a
     if (is_older(voter.record, oldest->record)) oldest = &voter;
   }
   if (lead != 0) return lead > 0 ? vote::won : vote::lost;
-  if (counter.is_self && may_have_missed_a_voter(table_.all(), agrees, context_.interval))
+  if (counter.is_self && may_have_missed_a_voter(table_.all(), is_for, context_.interval))
     return vote::lost;
   if (is_for(*oldest)) return counter.record.heeds_arbiter() ? vote::left_to_store : vote::won;
   return all_heed_arbiter ? vote::left_to_store : vote::lost;
@@ -399,7 +404,8 @@ void membership::declare_down(member& suspect, bool is_confirmed) {
 
 // The digest leaves out those that are down, so a member with the same one knows of each eviction.
 void membership::confirm_evictions(const std::vector<voter_id>& barred) {
-  if (!self().is_up() || !has_unconfirmed_eviction(table_.all())) return;
+  const bool has_say = self().is_up() || self().record.state() == wire::Member::DOWN;
+  if (!has_say || !has_unconfirmed_eviction(table_.all())) return;
   const vote known = count_votes(self(), [this](const member& voter) {
     return voter.is_self || (voter.is_reachable() && has_view(voter, table_.digest()));
   });

@@ -191,6 +191,16 @@ TEST_F(owners, shrink_to_one_if_each_eviction_is_known_before_the_next_loss) {
   EXPECT_EQ(states(0), "up down down");
 }
 
+TEST_F(owners, recover_after_all_have_been_paused_for_so_long_that_each_counts_itself_as_down) {
+  start_with(3);
+  for (const std::size_t host : nodes.hosts()) nodes[host].pause();
+  wait(11min);
+  for (const std::size_t host : nodes.hosts()) nodes[host].resume();
+  wait(10s);
+  EXPECT_EQ(states(0), "up up up");
+  EXPECT_NE(count_at(0, 1, 5s), "unavailable");
+}
+
 TEST_F(owners, one_of_two_lost_nodes_of_three_restores_the_majority_by_its_restart) {
   start_with(3, 3);
   nodes.kill(0);
