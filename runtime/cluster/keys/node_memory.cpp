@@ -47,7 +47,7 @@ void apply_editor(const key_editor& edit, key_cell& cell, key_effects& effects,
 
 /// Null unless the request of another key waits for the call.
 std::unique_ptr<wire::KeyHold> waiter_of(const key_request& call) {
-  if (const auto request = call.awaiting.lock()) return key_hold_of(*request);
+  if (call.awaiting) return key_hold_of(*call.awaiting);
   const wire::KeyHold* const remote = remote_waiter_of(call);
   return remote != nullptr ? std::make_unique<wire::KeyHold>(*remote) : nullptr;
 }
@@ -172,7 +172,7 @@ class node_memory final : public key_memory {
   [[nodiscard]] call_list calls_at(const std::string& key, std::uint64_t& hold) const {
     call_list calls;
     const auto add = [&](key_request& call) {
-      if (!call.awaiting.expired() || remote_waiter_of(call) != nullptr) calls.push_back(call.self);
+      if (call.awaiting || remote_waiter_of(call) != nullptr) calls.push_back(call.self);
     };
     detail::inspect_key(*keys_, key, [&](const key_cell& cell) {
       if (cell.holder == nullptr) return;

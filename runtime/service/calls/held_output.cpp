@@ -1,5 +1,6 @@
 #include "runtime/service/calls/held_output.hpp"
 
+#include "runtime/service/calls/awaiting_session.hpp"
 #include "runtime/service/calls/keyed_work.hpp"
 
 namespace troupe::detail {
@@ -9,6 +10,16 @@ error full_gate() {
   return not_run(caused_by(
       failure_cause::limit,
       {errc::overloaded, "as many messages of the key wait for its commit as may (250,000)"}));
+}
+
+// The gate sends on another thread, where the turn may end meanwhile.
+std::shared_ptr<const key_lifetime> copy_of_awaiting_session() {
+  const auto* const own = static_cast<const awaiting_session*>(awaiting_key::of_thread);
+  if (own == nullptr) return nullptr;
+  auto copy = std::make_shared<awaiting_session>();
+  copy->request = own->request;
+  copy->is_open = own->is_open;
+  return copy;
 }
 
 }  // namespace
@@ -21,8 +32,7 @@ error full_gate() {
   const std::shared_ptr<watchdog> watch = client.host().watch();
   const watched_callback caller(watch.get(), request.deadline, std::move(done));
   auto send = [receiver = client.shared_self(), request = std::move(request), caller = caller,
-               watch, log, awaiting = awaiting_key::of_thread != nullptr ? seen.session : nullptr](
-                  const error& problem) mutable {
+               watch, log, awaiting = copy_of_awaiting_session()](const error& problem) mutable {
     watchdog::callback callback = caller.take();
     if (!callback) return;  // Its deadline has passed.
     if (problem) return deliver_response(std::move(callback), problem, log);

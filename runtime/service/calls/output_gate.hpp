@@ -46,7 +46,6 @@ class output_gate {
 struct unconfirmed_state {
   std::shared_ptr<output_gate> gate;
   std::uint64_t version = 0;
-  std::shared_ptr<const key_lifetime> session = {};
 };
 
 /// Exists while this thread runs code of such a handler. Null stands for any other code.

@@ -4,6 +4,7 @@
 
 namespace troupe::detail {
 
+// NOLINTNEXTLINE(bugprone-exception-escape): it reads the error of a result only after a check
 in_place_run::~in_place_run() {
   if (session_ != nullptr) turns_.leave(*session_);
 }
@@ -11,35 +12,42 @@ in_place_run::~in_place_run() {
 in_place_run::outcome in_place_run::run(key_cell& cell, key_message& message,
                                         const request_times& times, bool may_have_timers,
                                         any_value* returned) {
-  response = returned;
+  const series one(*this, times, returned);
+  return run_object(cell, message, content_of(message), may_have_timers);
+}
+
+in_place_run::outcome in_place_run::run_object(key_cell& cell, key_message& message,
+                                               const void* content, bool may_have_timers) {
   call_.ids = message.ids;
   cell_ = &cell;
   message_ = &message;
-  times_ = &times;
   may_have_timers_ = may_have_timers;
-  const call_scope in_call(call_);
   try {
-    if (!cell.worker) [[unlikely]]
-      make_worker(cell);
-    worker_ = static_cast<any_keyed_worker*>(cell.worker.get());
-    outcome reached = worker_->run(content_of(message), *this);
-    if (has_context_) [[unlikely]]
-      reached = end_session(cell, reached);
-    if (reached == outcome::failed) [[unlikely]]
-      return fail();
-    return reached;
+    auto* const object = static_cast<any_keyed_worker*>(cell.worker.get());
+    const outcome reached = (object != nullptr ? *object : make_worker()).run(content, *this);
+    return has_context_ || reached != outcome::succeeded ? end_unusually(reached) : reached;
   } catch (...) {
-    std::ignore = crash();
-    end_key(cell, key_end::by_exception());  // The state may be half changed.
-    return outcome::failed;
+    return end_with_exception();
   }
 }
 
-[[gnu::noinline]] void in_place_run::make_worker(key_cell& cell) {
+[[gnu::hot, gnu::noinline]] in_place_run::outcome in_place_run::end_unusually(outcome reached) {
+  if (has_context_) reached = end_session(*cell_, reached);
+  return reached == outcome::failed ? fail() : reached;
+}
+
+[[gnu::noinline]] in_place_run::outcome in_place_run::end_with_exception() {
+  std::ignore = crash();
+  end_key(*cell_, key_end::by_exception());  // The state may be half changed.
+  return outcome::failed;
+}
+
+[[gnu::noinline]] any_keyed_worker& in_place_run::make_worker() {
   const key_setup& setup = keys_.setup();
-  cell.worker = setup.runners.make(cell.name);
-  worker_ = static_cast<any_keyed_worker*>(cell.worker.get());
-  if (setup.worker().has_start_hook) worker_->start({}, context());
+  cell_->worker = setup.runners.make(cell_->name);
+  auto& made = *static_cast<any_keyed_worker*>(cell_->worker.get());
+  if (setup.worker().has_start_hook) made.start({}, context());
+  return made;
 }
 
 void in_place_run::open() { throw std::logic_error("a handler that suspends needs a record"); }
@@ -50,10 +58,12 @@ std::shared_ptr<late_response> in_place_run::open_reply() {
 }
 
 [[gnu::hot]] call_context& in_place_run::context() {
-  if (std::exchange(has_context_, true)) return session_->context();  // A hook shares it with the handler.
+  if (std::exchange(has_context_, true))
+    return session_->context();  // A hook shares it with the handler.
   if (session_ == nullptr) [[unlikely]] {
     session_ = &turns_.take();
-    session_->make_request = worker_->maker_of_requests();
+    const void* const object = saves_ ? borrowed_worker_ : cell_->worker.get();
+    session_->make_request = static_cast<const any_keyed_worker*>(object)->maker_of_requests();
     session_->max_timers = keys_.setup().runners.max_timers;
     session_->may_release = saves_;
     session_->borrower = this;
@@ -70,7 +80,7 @@ std::shared_ptr<late_response> in_place_run::open_reply() {
   return context;
 }
 
-[[gnu::noinline]] in_place_run::outcome in_place_run::end_session(key_cell& cell, outcome reached) {
+inline in_place_run::outcome in_place_run::end_session(key_cell& cell, outcome reached) {
   const bool has_sends = !session_->sends.empty();
   if (has_sends) failure = check_no_outbox(session_->sends);
   if (session_->is_erased || !session_->timers.empty()) apply_session(cell);
@@ -134,8 +144,7 @@ void in_place_run::apply_session(key_cell& cell) {
 bool in_place_run::may_borrow(const key_cell& cell) const {
   const worker_owner* const owner = std::get_deleter<worker_owner>(cell.worker);
   return owner != nullptr && cell.has_bytes() && !cell.is_stored() && !owner->first_state &&
-         owner->has_saved &&
-         owner->origin == keys_.setup().runners.origin;
+         owner->has_saved && owner->origin == keys_.setup().runners.origin;
 }
 
 [[gnu::hot, gnu::noinline]] in_place_run::outcome in_place_run::run_borrowed(
@@ -148,13 +157,11 @@ bool in_place_run::may_borrow(const key_cell& cell) const {
   cell.lock.unlock();
   keys_.turns().notify(effects);
   any_keyed_worker& worker = *static_cast<any_keyed_worker*>(borrowed_worker.get());
-  response = nullptr;
   call_.ids = message.ids;
   cell_ = &cell;
   message_ = &message;
-  times_ = &times;
-  worker_ = &worker;
-  const call_scope in_call(call_);
+  borrowed_worker_ = &worker;
+  const series one(*this, times, nullptr);
   std::optional<std::string> bytes;
   outcome reached = outcome::failed;
   try {

@@ -20,6 +20,19 @@ class in_place_run final : private handler_turn {
     const call_origin* origin = nullptr;
   };
 
+  /// Handlers run only while one of these exists. `returned` is null for sends.
+  class series {
+   public:
+    series(in_place_run& owner, const request_times& times, any_value* returned) noexcept
+        : in_call_(owner.call_) {
+      owner.times_ = &times;
+      owner.response = returned;
+    }
+
+   private:
+    const call_scope in_call_;
+  };
+
   in_place_run(local_keys& keys, turn_pool& turns, const lane_setup& setup)
       : keys_(keys), turns_(turns), setup_(setup), call_{{}, setup.scope->traces.get()} {}
   ~in_place_run() override;
@@ -30,6 +43,9 @@ class in_place_run final : private handler_turn {
   /// must follow.
   [[nodiscard]] outcome run(key_cell& cell, key_message& message, const request_times& times,
                             bool may_have_timers, any_value* returned);
+  /// The same within a `series`.
+  [[nodiscard]] outcome run_object(key_cell& cell, key_message& message, const void* content,
+                                   bool may_have_timers);
 
   /// Needs the lock of an entity with `save`. Its first requests, and those after a failure or a rollout, need a `turn`.
   [[nodiscard]] bool may_borrow(const key_cell& cell) const;
@@ -52,7 +68,9 @@ class in_place_run final : private handler_turn {
   [[nodiscard]] call_context& context() override;
   void open() override;
   [[nodiscard]] std::shared_ptr<late_response> open_reply() override;
-  void make_worker(key_cell& cell);
+  [[nodiscard]] any_keyed_worker& make_worker();
+  [[nodiscard]] outcome end_unusually(outcome reached);
+  [[nodiscard]] outcome end_with_exception();
   [[nodiscard]] outcome end_session(key_cell& cell, outcome reached);
   void apply_session(key_cell& cell);
   void renew_session();
@@ -79,7 +97,7 @@ class in_place_run final : private handler_turn {
   key_cell* cell_ = nullptr;
   const key_message* message_ = nullptr;
   const request_times* times_ = nullptr;
-  any_keyed_worker* worker_ = nullptr;
+  any_keyed_worker* borrowed_worker_ = nullptr;
   bool may_have_timers_ = false;
   bool has_context_ = false;
 };

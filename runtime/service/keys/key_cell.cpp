@@ -23,6 +23,12 @@ const log_context& ids_of_sender() noexcept {
   error problem =
       prepare_message(cell.host(), message->ids.request, message->ids.trace, message->attributes);
   if (problem) return count_lost_send(cell, std::move(problem), mode);
+  message->is_plain = message->kind == message_kind::send && !message->attributes &&
+                      message->operations != &shared_content;
+  if (message->is_plain && key_turns::try_accept_send(cell, *message, mode == send_mode::if_room)) {
+    std::ignore = message.release();
+    return problem;
+  }
   const delivery outcome =
       cell.keys().turns().accept(cell, message, mode == send_mode::if_room, problem);
   if (outcome == delivery::accepted) return problem;
@@ -36,17 +42,42 @@ const log_context& ids_of_sender() noexcept {
   return hold_send(cell, operations.share(content), attributes, mode);
 }
 
-inline error post_to_cell(key_cell& cell, void* content, const value_operations& operations,
-                          const shared_attributes& attributes, send_mode mode) {
+burst_memory::place place_in_burst(const key_cell& cell, const value_operations& operations) {
+  return bursts_of_thread.take(&cell, cell.hash, sizeof(key_message) + operations.bytes);
+}
+
+/// See `key_message::is_plain`.
+key_message& make_plain_send(const key_cell& cell, const log_context& ids, void* content,
+                             const value_operations& operations) {
+  key_message& message = *make_message(message_kind::send, ids, nullptr, content, operations,
+                                       place_in_burst(cell, operations))
+                              .release();
+  message.is_plain = true;
+  return message;
+}
+
+[[gnu::noinline, gnu::flatten]] error post_to_cell(key_cell& cell, void* content,
+                                                   const value_operations& operations,
+                                                   const shared_attributes& attributes,
+                                                   send_mode mode) {
   if (is_output_held()) [[unlikely]]
     return hold_moved(cell, content, operations, attributes, mode);
   const message_kind kind = mode == send_mode::if_alive ? message_kind::notice : message_kind::send;
-  key_message* const message =
-      make_message(kind, ids_of_sender(), attributes, content, operations).release();
+  key_message* const message = make_message(kind, ids_of_sender(), attributes, content, operations,
+                                            place_in_burst(cell, operations))
+                                   .release();
   if (message->ids.request && !attributes &&
       cell.keys().turns().try_accept(cell, *message, kind, mode == send_mode::if_room)) [[likely]]
     return {};
   return post_with_checks(cell, message, mode);
+}
+
+/// The ids of the running handler, unless it has none or its sends must wait for a commit.
+const log_context* ids_for_plain_send() noexcept {
+  const running_call* const call = call_of_thread;
+  return call != nullptr && call->ids.request && unconfirmed_scope::of_thread == nullptr
+             ? &call->ids
+             : nullptr;
 }
 
 }  // namespace
@@ -70,17 +101,22 @@ error key_cell::post(any_value&& message, const shared_attributes& attributes, s
 [[gnu::hot, gnu::flatten]] error key_cell::post_moved(void* message,
                                                       const value_operations& operations,
                                                       const shared_attributes& attributes) {
-  return post_to_cell(*this, message, operations, attributes, send_mode::plain);
+  const log_context* const ids = ids_for_plain_send();
+  if (ids == nullptr || attributes) [[unlikely]]
+    return post_to_cell(*this, message, operations, attributes, send_mode::plain);
+  key_message& fresh = make_plain_send(*this, *ids, message, operations);
+  if (key_turns::try_accept_send(*this, fresh, false)) [[likely]]
+    return {};
+  return post_with_checks(*this, &fresh, send_mode::plain);
 }
 
 [[gnu::hot, gnu::flatten]] bool key_cell::try_post(void* message,
                                                    const value_operations& operations) {
-  const log_context& ids = ids_of_sender();
-  if (!ids.request || unconfirmed_scope::of_thread != nullptr) return false;
-  key_message* const fresh =
-      make_message(message_kind::send, ids, nullptr, message, operations).release();
-  if (keys().turns().try_accept(*this, *fresh, message_kind::send, true)) return true;
-  const owned_message rejected(fresh);
+  const log_context* const ids = ids_for_plain_send();
+  if (ids == nullptr) return false;
+  key_message& fresh = make_plain_send(*this, *ids, message, operations);
+  if (key_turns::try_accept_send(*this, fresh, true)) return true;
+  const owned_message rejected(&fresh);
   operations.destroy(message);
   operations.move(storage_of(*rejected), message);
   return false;

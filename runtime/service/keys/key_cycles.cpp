@@ -13,7 +13,7 @@ namespace {
 constexpr std::size_t max_searched_keys = 1024;
 constexpr std::size_t max_named_keys = 16;
 
-using request_list = std::vector<std::weak_ptr<const keyed_request>>;
+using request_list = std::vector<std::shared_ptr<const keyed_request>>;
 
 struct searched_key {
   std::shared_ptr<const keyed_request> request;
@@ -34,9 +34,9 @@ std::optional<request_list> waiters_of(const key_request& request) {
   const waiting_calls* const calls = cell.mailbox.calls();
   for (mailbox_call* each = calls != nullptr ? calls->list.last() : nullptr;
        each != nullptr && waiters.size() < max_searched_keys; each = calls->list.before(*each)) {
-    if (!call_of(*each).awaiting.expired()) waiters.push_back(call_of(*each).awaiting);
+    if (call_of(*each).awaiting) waiters.push_back(call_of(*each).awaiting);
   }
-  if (!request.awaiting.expired() && request.handler != key_request::progress::responded)
+  if (request.awaiting && request.handler != key_request::progress::responded)
     waiters.push_back(request.awaiting);
   return waiters;
 }
@@ -66,9 +66,8 @@ error cycle_from(const std::vector<searched_key>& searched, std::size_t first) {
     const std::optional<request_list> waiters = waiters_of(request);
     if (!waiters) continue;
     if (request.cell.get() == &target) return cycle_from(searched, index);
-    for (const std::weak_ptr<const keyed_request>& each : *waiters) {
-      std::shared_ptr<const keyed_request> next = each.lock();
-      if (next && seen.insert(next.get()).second) searched.push_back({std::move(next), index});
+    for (const std::shared_ptr<const keyed_request>& each : *waiters) {
+      if (seen.insert(each.get()).second) searched.push_back({each, index});
     }
   }
   return {};

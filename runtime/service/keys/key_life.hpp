@@ -60,7 +60,7 @@ struct key_life {
   std::unique_ptr<key_restarts> restarts;
   std::unique_ptr<own_watches> watches;
   std::shared_ptr<turn> suspended;  // of a spawned actor, while that has it
-  key_end end;  // of the object that ends. A spawned actor keeps its last one.
+  key_end end;                      // of the object that ends. A spawned actor keeps its last one.
 
   // These matter while the key is paused.
   bool is_counted = false;   // It counts for `max_keys`.

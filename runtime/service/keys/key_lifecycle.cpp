@@ -137,11 +137,9 @@ void key_lifecycle::forget_object(key_cell& cell, const key_end& reason, key_eff
       return set_alarm(cell, deadline_after(now, left), effects);
     if (!cell.keys().admits(cell)) return set_alarm(cell, now + pause_at_gate, effects);
   }
-  if (cell.is_closed) {  // It was still busy after its end, and may have got watches meanwhile.
-    cell.keys().watches().take_all(cell, cell.life->end, effects);
-  } else {
-    end(cell, {reason_of_rest(cell)}, effects);
-  }
+  // One that is closed was still busy after its end, and may have got watches meanwhile.
+  cell.is_closed ? cell.keys().watches().take_all(cell, cell.life->end, effects)
+                 : end(cell, {reason_of_rest(cell)}, effects);
   if (cell.is_paused) return key_supervisor::park(cell, effects);
   cell.turn_time = {};
   if (cell.listed_in == 0 && cell.self) effects.pin = std::move(cell.self);

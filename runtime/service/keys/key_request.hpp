@@ -44,6 +44,9 @@ struct key_request : keyed_request, mailbox_call, scheduled_item {
   key_request(message_kind its_kind, const log_context& its_ids,
               const shared_attributes& its_attributes) noexcept
       : mailbox_call(its_kind, its_ids, its_attributes) {}
+  ~key_request();
+  key_request(const key_request&) = delete;
+  key_request& operator=(const key_request&) = delete;
 
   /// For a call that is timed after all. A wait that is shorter than the error of `sent` does not count.
   void correct_start(time_point now, duration max_error) noexcept {
@@ -58,13 +61,13 @@ struct key_request : keyed_request, mailbox_call, scheduled_item {
   // For calls.
   key_callback done;  // empty if `is_awaited`
   any_value response;
-  std::weak_ptr<const keyed_request> awaiting;  // the request of a key that waits for it
+  std::shared_ptr<const keyed_request> awaiting;  // the request of a key that waits for it
   std::unique_ptr<cancellation> on_cancel;
 
   std::unique_ptr<unconfirmed_state> unconfirmed;  // see `output_gate`
 
   // For an attempt that a lane has begun.
-  const std::string* worker = nullptr;  // its path
+  const std::string* worker = nullptr;             // its path
   std::atomic<std::size_t>* counted_in = nullptr;  // see `lane_slot::suspended`
   time_point attempt_start;
   std::vector<tracing::span> spans;
@@ -83,8 +86,9 @@ struct key_request : keyed_request, mailbox_call, scheduled_item {
   timing timed = timing::exact;
   bool is_awaited = false;  // It is an `awaited_request`.
   // The lock of its key guards these four.
-  bool is_outlived = false;     // by its handler, which still holds the key
-  bool blocks_mailbox = false;  // Messages wait for that handler, so it counts in `local_keys::activity`.
+  bool is_outlived = false;  // by its handler, which still holds the key
+  bool blocks_mailbox =
+      false;  // Messages wait for that handler, so it counts in `local_keys::activity`.
   // It counts in `key_extras::deferred_calls`, and perhaps at the client of the router.
   bool is_kept_by_key = false;
   bool is_kept_at_router = false;

@@ -98,6 +98,17 @@ inline bool begin_turn(key_request& request) {
   envelope_of<remote_request>(request.request)->take_turn(changed);
 }
 
+// A timer or a notice whose actor was stopped before its handler began ends like those in the mailbox.
+bool is_unneeded(const key_request& request, const error& problem) {
+  const key_cell& cell = *request.cell;
+  if (request.is_call() || request.kind == message_kind::send) return false;
+  const bool has_begun = cell.keys().setup().saves()
+                             ? problem.may_have_run && problem.code != errc::unavailable
+                             : request.handler != progress::not_begun;
+  const std::lock_guard hold(cell.lock);
+  return !has_begun && cell.holder == &request && cell.is_ending();
+}
+
 void end_suspension(key_request& request) noexcept {
   if (auto* const count = std::exchange(request.counted_in, nullptr))
     count->fetch_sub(1, std::memory_order_relaxed);
@@ -107,7 +118,21 @@ void report_release(const any_value& content) {
   if (const auto* const remote = envelope_of<remote_request>(content)) remote->on_release();
 }
 
+// Each request of a chain keeps the one that awaits it, so their destructors must not nest.
+[[gnu::noinline]] void end_chain(std::shared_ptr<const keyed_request>&& waiter) noexcept {
+  static constinit thread_local std::shared_ptr<const keyed_request>* next = nullptr;
+  if (next != nullptr && !*next) return next->swap(waiter);
+  std::shared_ptr<const keyed_request> own = std::move(waiter);
+  auto* const outer = std::exchange(next, &own);
+  while (own) std::exchange(own, nullptr).reset();
+  next = outer;
+}
+
 }  // namespace
+
+key_request::~key_request() {
+  if (awaiting.use_count() == 1) end_chain(std::move(awaiting));
+}
 
 error lost_key() { return {errc::unavailable, "the node has lost the key during the request"}; }
 
@@ -235,12 +260,13 @@ inline void key_requests::set_times(key_request& call, const task_frame& frame) 
 }
 
 // The scope keeps what `awaited_calls` points at.
-inline void key_requests::resume(key_request& request, any_result&& response) {
-  auto& call = static_cast<awaited_request&>(request);
+inline void key_requests::resume(std::shared_ptr<key_request>&& request, any_result&& response) {
+  auto& call = static_cast<awaited_request&>(*request);
   const std::shared_ptr<worker_scope> scope = std::move(call.scope);
   if (auto* const open = scope->awaited_calls) open->fetch_sub(1, std::memory_order_relaxed);
   call.wait.response.emplace(std::move(response));
-  scope->post_to(call.open_request_key, &suspension::state::resume, {call.self, &call.wait});
+  scope->post_to(call.open_request_key, &suspension::state::resume,
+                 {std::move(request), &call.wait});
 }
 
 inline void key_requests::watch_deadline(key_request& request) {
@@ -268,7 +294,7 @@ inline std::shared_ptr<key_request> key_requests::release(key_request& request) 
   }
   key_request& call = call_of(*message.release());
   note_rejection(cell, &call, call.origin, reason);
-  call.is_awaited ? resume(call, reason)
+  call.is_awaited ? resume(std::shared_ptr(call.self), reason)
                   : deliver_response(std::move(call.done), reason, keys_.log);
   release(call);
 }
@@ -418,9 +444,8 @@ bool key_requests::claim(key_request& request) noexcept {
                                                       time_point now, bool routes) {
   if (!request.is_awaited || request.took_key)
     return succeed_otherwise(request, std::move(response), now, routes);
-  if (const auto waiter = request.awaiting.lock()) --waiter->open_key_calls;
-  resume(request, std::move(response));
-  release(request);
+  if (request.awaiting) --request.awaiting->open_key_calls;
+  resume(release(request), std::move(response));
 }
 
 // The callback of a nested call only posts to its worker, and that of a remote one is the runtime's. The others are promised to run one at a time.
@@ -461,6 +486,7 @@ void key_requests::finish(key_request& request, any_result&& response) {
     std::erase_if(request.state.timers,
                   [](const auto& named) { return named.second.period > duration{0}; });
   }
+  if (!response && is_unneeded(request, response.error())) response = not_run(unwanted_notice());
   key_effects effects;
   // The timer of a key that the cluster has cleared is no lost message.
   const bool responds = request.took_key ? give_back_key(request, response, keys_.now(), effects)
@@ -587,18 +613,17 @@ void key_requests::respond(key_request& request, any_result&& response) {
   if (!response) {
     note_outcome(*request.cell, &request, response.error());
     if (!request.is_call()) return request.cell->losses()->count(response.error());
-  } else if (const auto waiter = request.awaiting.lock()) {
-    --waiter->open_key_calls;
+  } else if (request.awaiting) {
+    --request.awaiting->open_key_calls;
   }
-  if (request.is_awaited) return resume(request, std::move(response));
+  if (request.is_awaited) return resume(std::shared_ptr(request.self), std::move(response));
   invoke_callback(request.done, std::move(response), keys_.log);
   request.done = nullptr;
 }
 
 void key_requests::note_outcome(const key_cell& cell, const key_request* call,
                                 const error& problem) const {
-  if (const auto waiter = call != nullptr ? call->awaiting.lock() : nullptr)
-    waiter->end_key_call(problem);
+  if (call != nullptr && call->awaiting) call->awaiting->end_key_call(problem);
   if (keys_.setup().cluster) keys_.setup().cluster->report(cell.name, problem);
 }
 

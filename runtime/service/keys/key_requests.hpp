@@ -75,7 +75,7 @@ class key_requests {
   void end_deferral(key_request& call);
   void watch_cancellation(key_request& call);
   void succeed_otherwise(key_request& request, any_value&& response, time_point now, bool routes);
-  static void resume(key_request& request, any_result&& response);
+  static void resume(std::shared_ptr<key_request>&& request, any_result&& response);
   void watch_deadline(key_request& request);
   void count_as_open(key_request& request) noexcept;
   void interrupt(key_request& request, const error& reason);

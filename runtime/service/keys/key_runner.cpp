@@ -103,7 +103,7 @@ error check_keyed_response(const keyed_response* response, const void* request) 
 
 const std::shared_ptr<const keyed_request>& request_of_session(const key_lifetime* session) {
   static constinit const std::shared_ptr<const keyed_request> none;
-  const auto* const running = static_cast<const running_session*>(session);
+  const auto* const running = static_cast<const awaiting_session*>(session);
   return running != nullptr && running->is_open ? running->request : none;
 }
 

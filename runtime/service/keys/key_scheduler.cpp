@@ -126,6 +126,7 @@ void key_scheduler::attach(lane_slot& slot, std::shared_ptr<const lane_setup> se
 
 void key_scheduler::detach(lane_slot& slot, const lane_setup& setup) {
   std::vector<std::shared_ptr<const lane_setup>> ended;
+  ended.reserve(slots_.size());
   loop_group::lock held = group_->hold();
   if (slot.setup.get() != &setup) return;
   slot.has_worker = false;

@@ -80,27 +80,47 @@ inline bool key_turns::may_go_first(message_kind kind, const loop* near) const n
          (near == nullptr || near->backlog() < active_messages_per_worker);
 }
 
-// This is the usual case of `accept`, which decides alike.
 bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind kind,
                            bool sender_waits) {
+  cell.lock.lock();
+  return accept_and_unlock(cell, message, kind, sender_waits);
+}
+
+// The ring of the loop bounds these messages.
+bool key_turns::try_accept_send(key_cell& cell, key_message& message, bool sender_waits) {
+  local_keys& keys = cell.keys();
+  cell.lock.lock();
+  if (cell.phase == key_phase::idle && cell.is_alive && !cell.is_new && cell.listed_in == 0 &&
+      !keys.is_restricted()) [[likely]] {
+    if (loop* const near = keys.scheduler().near(); near != nullptr && near->has_room())
+        [[likely]] {
+      cell.mailbox.push_only(message);
+      cell.phase = key_phase::ready;
+      cell.listed_in = bit_of(ready_queue::sends);
+      cell.lock.unlock();
+      near->add_in_room({&cell, ready_queue::sends});
+      return true;
+    }
+  }
+  return keys.turns().accept_send_and_unlock(cell, message, sender_waits);
+}
+
+[[gnu::hot, gnu::flatten, gnu::noinline]] bool key_turns::accept_send_and_unlock(
+    key_cell& cell, key_message& message, bool sender_waits) {
+  return accept_and_unlock(cell, message, message_kind::send, sender_waits);
+}
+
+// This is the usual case of `accept`, which decides alike.
+inline bool key_turns::accept_and_unlock(key_cell& cell, key_message& message, message_kind kind,
+                                         bool sender_waits) {
   loop* const near = keys_.scheduler().near();
   const bool is_send = kind <= message_kind::timer;
-  cell.lock.lock();
   if (keys_.is_restricted() && !passes_open_gate(cell, message)) [[unlikely]]
     return unlock_unchanged(cell);
   const bool goes_first = !cell.is_busy() && may_go_first(kind, near);
   if (!goes_first && !(is_send && bounds_.has_room(cell.mailbox, kind, sender_waits))) [[unlikely]]
     return unlock_unchanged(cell);
-  if (cell.is_busy()) {
-    if (cell.is_closed) [[unlikely]]
-      return unlock_unchanged(cell);
-    bounds_.push_send(cell.mailbox, message, keys_.thread());
-    if (near != nullptr) near->note_busy_receiver();
-    if (cell.holder != nullptr) [[unlikely]]
-      count_blocked_mailbox(cell);
-    cell.lock.unlock();
-    return true;
-  }
+  if (cell.is_busy()) return append_and_unlock(cell, message, near);
   if (!cell.is_alive || cell.is_new) [[unlikely]]
     return try_begin(cell, message, goes_first, near);
   goes_first ? cell.mailbox.push(message, false)
@@ -114,11 +134,23 @@ bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind ki
   return true;
 }
 
+inline bool key_turns::append_and_unlock(key_cell& cell, key_message& message, loop* near) {
+  if (cell.is_closed) [[unlikely]]
+    return unlock_unchanged(cell);
+  bounds_.push_send(cell.mailbox, message, keys_.thread());
+  if (near != nullptr) near->note_busy_receiver();
+  const bool is_burst = cell.mailbox.waiting() >= burst_memory::min_waiting;
+  if (cell.holder != nullptr) [[unlikely]]
+    count_blocked_mailbox(cell);
+  cell.lock.unlock();
+  if (is_burst) bursts_of_thread.note_burst(&cell, cell.hash);
+  return true;
+}
+
 // It goes on with `try_accept` for an idle key that is new or not alive.
 [[gnu::hot, gnu::flatten, gnu::noinline]] bool key_turns::try_begin(key_cell& cell,
                                                                     key_message& message,
-                                                                    bool goes_first,
-                                                                    loop* near) {
+                                                                    bool goes_first, loop* near) {
   if (!cell.is_alive && !keys_.lifecycle().may_begin(cell, message.kind))
     return unlock_unchanged(cell);
   const bool is_new = cell.is_new;
@@ -216,8 +248,7 @@ bool passes_gate(key_cell& cell, key_message& message) {
   key_effects effects;
   key_lifecycle& lifecycle = keys_.lifecycle();
   const bool is_idle = !cell.is_busy();
-  const bool goes_first =
-      is_idle && may_go_first(message->kind, keys_.scheduler().near());
+  const bool goes_first = is_idle && may_go_first(message->kind, keys_.scheduler().near());
   problem = keys_.closure();
   if (problem || cell.is_closed) explain_closure(cell, *message, problem);
   if (!problem && is_idle && !cell.is_alive && !lifecycle.may_begin(cell, message->kind))
@@ -350,8 +381,7 @@ inline void key_turns::list(key_cell& cell, key_destination destination, loop* n
 }
 
 void key_turns::schedule(key_cell& cell, key_destination destination) {
-  if (destination != key_destination::none)
-    list(cell, destination, keys_.scheduler().near());
+  if (destination != key_destination::none) list(cell, destination, keys_.scheduler().near());
 }
 
 bool key_turns::claim(const ready_key& key) {
@@ -384,9 +414,13 @@ void key_turns::put_back(key_cell& cell, owned_message message) {
 owned_message key_turns::remove_first_send(key_cell& cell) {
   if (!cell.is_alive) [[unlikely]]
     keys_.lifecycle().begin(cell);
+  return owned_message(&pop_send(cell));
+}
+
+key_message& key_turns::pop_send(key_cell& cell) {
   key_message& message = cell.mailbox.pop_send();
   if (message.is_waiting) bounds_.count_popped_send(keys_.thread());
-  return owned_message(&message);
+  return message;
 }
 
 error key_turns::check_turn(const key_cell& cell, key_message& first, time_point now) const {

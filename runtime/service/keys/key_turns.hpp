@@ -28,6 +28,9 @@ class key_turns {
   /// message, for the compiler.
   [[nodiscard]] bool try_accept(key_cell& cell, key_message& message, message_kind kind,
                                 bool sender_waits);
+  /// The same for a send, and quickest if a hot loop sends to an idle entity.
+  [[nodiscard]] static bool try_accept_send(key_cell& cell, key_message& message,
+                                            bool sender_waits);
   /// Adds a command beyond all bounds, behind the first message and earlier commands.
   void push(key_cell& cell, owned_message message, key_effects& effects);
 
@@ -46,6 +49,8 @@ class key_turns {
   void put_back(key_cell& cell, owned_message message);
   /// For a running key that is alive or may begin, and whose first message is a send.
   [[nodiscard]] owned_message remove_first_send(key_cell& cell);
+  /// The same for one that is alive. The caller owns the message.
+  [[nodiscard]] key_message& pop_send(key_cell& cell);
   /// Frees a running key, and releases its lock, which the caller must have. The cell may be gone when it returns.
   void leave(key_cell& cell);
   /// For a key that is free: it rests, or goes on with its next message.
@@ -67,9 +72,14 @@ class key_turns {
   [[nodiscard]] std::size_t waiting() const noexcept { return bounds_.waiting(); }
 
  private:
+  /// These three are called with the lock, and release it.
+  [[nodiscard]] bool append_and_unlock(key_cell& cell, key_message& message, loop* near);
+  [[nodiscard]] bool accept_and_unlock(key_cell& cell, key_message& message, message_kind kind,
+                                       bool sender_waits);
+  [[nodiscard]] bool accept_send_and_unlock(key_cell& cell, key_message& message,
+                                            bool sender_waits);
   [[nodiscard]] bool may_go_first(message_kind kind, const loop* near) const noexcept;
-  [[nodiscard]] bool try_begin(key_cell& cell, key_message& message, bool goes_first,
-                               loop* near);
+  [[nodiscard]] bool try_begin(key_cell& cell, key_message& message, bool goes_first, loop* near);
   void enqueue(key_cell& cell, owned_message message, bool goes_first, key_effects& effects);
   [[nodiscard]] error check_turn(const key_cell& cell, key_message& first, time_point now) const;
   void advance_and_unlock(key_cell& cell);

@@ -70,19 +70,97 @@ lane::lane(local_keys& keys, loop& owner, std::shared_ptr<const lane_setup> setu
   samples_ = loop_.is_hot() && timing_.is_quick() && !options_.times_all_messages &&
              calls_.is_open() && !is_screened() && !keys_.needs_permits();
   skips_sends_ = samples_ && has_quick_sends_;
+  runs_series_ = skips_sends_ && !saves_;
+  checks_sends_ = suspends_ != nullptr || spans_.is_on();
   if (loop_.is_hot()) keys_.scheduler().publish_pace(!timing_.may_be_hot(), samples_ && !saves_);
 }
 
-void lane::run(ready_key key) {
+ready_item lane::run(ready_key key) {
   if (!samples_ && keys_.needs_permits()) [[unlikely]] {
     loop_.count_message();
     report_successes();
-    return key_scheduler::put_back(ready_item(key));
+    key_scheduler::put_back(ready_item(key));
+    return {};
   }
   if (!key_turns::claim(key)) [[unlikely]]
-    return;
-  if (!saves_) return run_key<false>(*key.cell);
-  run_key<true>(*key.cell);
+    return {};
+  key_cell& cell = *key.cell;
+  if (runs_series_ && timing_.until_sample() > 0 && is_plain_send(cell, cell.mailbox.first()))
+    return run_series(cell);
+  run_claimed(cell);
+  return {};
+}
+
+inline bool lane::is_plain_send(const key_cell& cell, key_message* first) const {
+  if (first == nullptr || !first->is_plain || !cell.is_alive || !cell.worker) [[unlikely]]
+    return false;
+  return !checks_sends_ || !(suspends(storage_of(*first)) || spans_.wants(first->ids.trace));
+}
+
+inline bool lane::ends_row(const key_cell& cell, int in_row) const {
+  return cell.mailbox.first() == nullptr ||
+         (in_row >= max_messages_of_key && loop_.has_other_work());
+}
+
+inline bool lane::is_own_key(ready_item item) const {
+  return item && !item.is_turn() && &item.key().cell->keys() == &keys_;
+}
+
+inline ready_item lane::run_series(key_cell& first) {
+  const std::uint32_t planned = timing_.until_sample();
+  std::uint32_t left = planned;
+  const series_end end = run_plain_sends(&first, left);
+  const std::uint32_t count = planned - left;
+  timing_.skip(count);
+  loop_.count_quick_sends(count);
+  successes_.add_untimed(true, count);
+  if (end.unusual != nullptr) finish_series(end);
+  return end.foreign;
+}
+
+// This is the path of most messages of a busy node. It reads no clock, and ends before the next sample. `left` counts down
+// the sends that have succeeded.
+inline lane::series_end lane::run_plain_sends(key_cell* cell, std::uint32_t& left) {
+  loop& own = loop_;
+  const time_point now = own.now();
+  const in_place_run::request_times times{now + send_time_, &origin_of_plain_send};
+  const running_handler running(*this, now, times.deadline);
+  const in_place_run::series series(in_place_, times, nullptr);
+  for (int in_row = 1;; ++in_row) {
+    key_message& message = keys_.turns().pop_send(*cell);
+    const bool may_have_timers = cell->extras != nullptr;
+    cell->lock.unlock();
+    const handler_turn::outcome reached =
+        in_place_.run_object(*cell, message, storage_of(message), may_have_timers);
+    if (reached != handler_turn::outcome::succeeded || own.has_ticked()) [[unlikely]]
+      return {.unusual = cell, .send = &message, .reached = reached};
+    delete_plain_message(message);
+    --left;
+    cell->lock.lock();
+    cell->used = now;
+    if (ends_row(*cell, in_row)) [[likely]] {
+      keys_.turns().leave(*cell);
+      const ready_item item = own.next();
+      if (!is_own_key(item)) return {.foreign = item};
+      if (!key_turns::claim(item.key())) return {};
+      cell = item.key().cell;
+      in_row = 0;
+    }
+    if (left == 0 || !is_plain_send(*cell, cell->mailbox.first())) [[unlikely]]
+      return {.unusual = cell};
+  }
+}
+
+[[gnu::noinline]] void lane::finish_series(const series_end& end) {
+  key_cell& cell = *end.unusual;
+  if (end.send == nullptr) return run_claimed(cell);
+  if (end_quick_send(cell, {owned_message(end.send), end.reached}) == key_fate::kept)
+    keys_.turns().leave(cell);
+}
+
+[[gnu::noinline, gnu::flatten]] void lane::run_claimed(key_cell& cell) {
+  if (!saves_) return run_key<false>(cell);
+  run_key<true>(cell);
   std::ignore = in_place_.take_cell();
 }
 
@@ -96,7 +174,7 @@ inline void lane::run_key(key_cell& cell) {
       return;
     first = cell.mailbox.first();
     if (first == nullptr || !loop_.has_budget() || (!samples_ && keys_.needs_permits()) ||
-        (in_row >= max_messages_of_key && (!samples_ || loop_.has_other_work())))
+        in_row == max_messages_of_key)
       break;
   }
   keys_.turns().leave(cell);
@@ -137,7 +215,7 @@ inline lane::key_fate lane::run_quick_send(key_cell& cell) {
       loop_.has_ticked()) [[unlikely]]
     return end_quick_send(cell, std::move(send));
   successes_.add_untimed(true);
-  loop_.count_quick_send();
+  loop_.count_quick_sends(1);
   send.message.reset();
   cell.lock.lock();
   cell.used = now;
@@ -206,7 +284,7 @@ inline lane::key_fate lane::run_message(key_cell& cell, owned_message message, b
 [[gnu::noinline]] lane::key_fate lane::run_timed_message(key_cell& cell, owned_message message,
                                                          bool is_suspending) {
   if (!timing_.is_quick()) loop_.share();
-  const time_point start = read_clock();
+  const time_point start = begin_measuring();
   is_sample_ = samples_ && message->kind == message_kind::send && timing_.takes_sample();
   if (!may_begin(*message, start) || (is_suspending && !may_suspend(start))) {
     keys_.permits().request(cell, std::move(message), start);
@@ -221,12 +299,8 @@ inline lane::key_fate lane::run_message(key_cell& cell, owned_message message, b
   }
   if (!runs_in_place_ || is_suspending || !spans.empty() || message->kind == message_kind::timer ||
       is_screened()) {
-    const std::shared_ptr<key_request> request =
-        keys_.requests().record_of(cell, std::move(message), start);
-    request->spans = std::move(spans);
-    if (request->timed == key_request::timing::none) request->timed = key_request::timing::exact;
-    if (is_sample_) request->timed = key_request::timing::sample;
-    run_turn(request, start, is_suspending);
+    run_turn(timed_record_of(cell, std::move(message), start, std::move(spans)), start,
+             is_suspending);
     return key_fate::passed_on;
   }
   if (message->is_call()) {
@@ -240,6 +314,17 @@ inline lane::key_fate lane::run_message(key_cell& cell, owned_message message, b
                                  true, nullptr);
   }
   return end_send(cell, std::move(send), start, true);
+}
+
+std::shared_ptr<key_request> lane::timed_record_of(key_cell& cell, owned_message message,
+                                                   time_point start,
+                                                   std::vector<tracing::span>&& spans) const {
+  std::shared_ptr<key_request> request =
+      keys_.requests().record_of(cell, std::move(message), start);
+  request->spans = std::move(spans);
+  if (request->timed == key_request::timing::none) request->timed = key_request::timing::exact;
+  if (is_sample_) request->timed = key_request::timing::sample;
+  return request;
 }
 
 // A timer has no ids yet, and gets none once the node stops.
@@ -308,7 +393,7 @@ inline bool lane::may_suspend(time_point now) const {
 [[gnu::noinline]] void lane::hand_over(key_request& request, attempt_outcome&& outcome) {
   if (!is_closed_) report_successes();
   keys_.requests().hand_over(request, std::move(outcome), routes());
-  samples_ = skips_sends_ = false;
+  samples_ = skips_sends_ = runs_series_ = false;
 }
 
 inline void lane::run_call(key_cell& cell, key_request& call, time_point start, bool is_timed,
@@ -388,7 +473,7 @@ inline void lane::run_call(key_cell& cell, key_request& call, time_point start, 
   const bool is_timed = !samples_ || !timing_.skips_message();
   is_sample_ = is_timed && samples_ && timing_.takes_sample();
   if (!timing_.is_quick()) loop_.share();
-  const time_point start = is_timed ? read_clock() : loop_.now();
+  const time_point start = is_timed ? begin_measuring() : loop_.now();
   while (resumed.has_next() && !owes_time()) {
     try {
       const running_handler running(*this, start, start + send_time_);
@@ -404,29 +489,33 @@ inline void lane::run_call(key_cell& cell, key_request& call, time_point start, 
 inline void lane::settle(lane_turn& turn_that_ran, time_point start, bool is_timed,
                          bool is_later_work) {
   const bool knows_time = is_timed || loop_.has_ticked();
-  if (knows_time) {
-    const time_point end = is_timed ? measure(start) : read_clock();
-    if (!is_timed) timing_.sample_soon();
-    if (!is_timed || (worker_ != nullptr && (owes_time() || worker_->ending().has_begun())))
-      loop_.end_run();
-    if (is_later_work && end - start > (is_timed ? max_short_handler : min_noticed_time))
-      calls_.record_later_work(gate(), start, end);
-  }
-  if (turn_that_ran.has_outcome()) {
-    const std::shared_ptr<key_request>& request = turn_that_ran.unanswered();
-    if (!knows_time && (request->timed != key_request::timing::none ||
-                        request->deadline <= start + min_time_without_clock))
-      read_clock();
-    if (owes_time()) {
-      paused_.emplace_back(request, std::move(turn_that_ran.outcome_of_request()));
-    } else {
-      complete(*request, std::move(turn_that_ran.outcome_of_request()), loop_.now());
-    }
-    turn_that_ran.forget_request();
-  }
+  if (knows_time) note_end_of_step(start, is_timed, is_later_work);
+  if (turn_that_ran.has_outcome()) respond(turn_that_ran, knows_time);
   if (owes_time()) [[unlikely]]
     return paused_turns_.push_back(&turn_that_ran);
   turns_.leave(turn_that_ran);
+}
+
+[[gnu::noinline]] void lane::note_end_of_step(time_point start, bool is_timed, bool is_later_work) {
+  const time_point end = is_timed ? measure(start) : read_clock();
+  if (!is_timed) timing_.sample_soon();
+  if (!is_timed || (worker_ != nullptr && (owes_time() || worker_->ending().has_begun())))
+    loop_.end_run();
+  if (is_later_work && end - start > (is_timed ? max_short_handler : min_noticed_time))
+    calls_.record_later_work(gate(), start, end);
+}
+
+inline void lane::respond(lane_turn& ended, bool knows_time) {
+  const std::shared_ptr<key_request>& request = ended.unanswered();
+  if (!knows_time && (request->timed != key_request::timing::none ||
+                      request->deadline <= loop_.now() + min_time_without_clock))
+    read_clock();
+  if (owes_time()) {
+    paused_.emplace_back(request, std::move(ended.outcome_of_request()));
+  } else {
+    complete(*request, std::move(ended.outcome_of_request()), loop_.now());
+  }
+  ended.forget_request();
 }
 
 // The work of a simulated node that has crashed meanwhile has no result.
@@ -478,13 +567,20 @@ inline time_point lane::read_clock() {
   return loop_.now();
 }
 
+inline time_point lane::begin_measuring() {
+  earlier_busy_receivers_ = loop_.busy_receivers();
+  return read_clock();
+}
+
 [[gnu::noinline]] time_point lane::measure(time_point start) {
   const time_point end = read_clock();
   run_time_ = end - start;
   has_run_time_ = true;
-  timing_.record(run_time_);
+  // A handler that sends many messages to one receiver gains nothing if that runs beside it.
+  const duration time_of_step = run_time_ / (1 + loop_.busy_receivers() - earlier_busy_receivers_);
+  timing_.record(time_of_step);
   if (worker_ != nullptr) setup_->queue->pace.record_run(run_time_ <= max_short_handler);
-  loop_.record(run_time_, is_sample_ ? lane_timing::mean_gap : 1);
+  loop_.record(time_of_step, run_time_ * (is_sample_ ? lane_timing::mean_gap : 1));
   refresh();
   return end;
 }

@@ -20,8 +20,9 @@ class alignas(2 * cache_line_bytes) lane {
   [[nodiscard]] const lane_setup* setup() const noexcept { return setup_.get(); }
   /// Precedes each run of its loop.
   void refresh();
-  /// These two are for items that have left a ready queue.
-  void run(ready_key key);
+  /// These two are for items that have left a ready queue. The first may take further ones from its loop, and returns one
+  /// that is not its own.
+  [[nodiscard]] ready_item run(ready_key key);
   void resume(lane_turn& resumed);
   void report_successes();
 
@@ -42,6 +43,23 @@ class alignas(2 * cache_line_bytes) lane {
     bool keeps_key = true;
   };
 
+  /// What has ended a series of sends.
+  struct series_end {
+    ready_item foreign = {};
+    key_cell* unusual = nullptr;  // It is running and locked, unless `send` has run for it.
+    key_message* send = nullptr;
+    handler_turn::outcome reached = handler_turn::outcome::succeeded;
+  };
+
+  [[nodiscard]] ready_item run_series(key_cell& first);
+  [[nodiscard]] series_end run_plain_sends(key_cell* cell, std::uint32_t& left);
+  [[nodiscard]] bool is_plain_send(const key_cell& cell, key_message* first) const;
+  [[nodiscard]] bool ends_row(const key_cell& cell, int in_row) const;
+  [[nodiscard]] bool is_own_key(ready_item item) const;
+  void finish_series(const series_end& end);
+  /// Runs messages of a running entity that is locked, and leaves it.
+  void run_claimed(key_cell& cell);
+
   // These need the lock of a running entity. It is held again after `kept`.
   template <bool Saves>
   void run_key(key_cell& cell);
@@ -58,6 +76,9 @@ class alignas(2 * cache_line_bytes) lane {
   [[nodiscard]] bool may_skip_clock(const key_message& message, bool is_suspending);
   [[nodiscard]] key_fate run_timed_message(key_cell& cell, owned_message message,
                                            bool is_suspending);
+  [[nodiscard]] std::shared_ptr<key_request> timed_record_of(
+      key_cell& cell, owned_message message, time_point start,
+      std::vector<tracing::span>&& spans) const;
   [[nodiscard]] bool may_begin(key_message& message, time_point now) const;
   [[nodiscard]] bool may_suspend(time_point now) const;
   [[nodiscard]] key_fate end_send(key_cell& cell, ended_send send, time_point start, bool is_timed);
@@ -74,11 +95,14 @@ class alignas(2 * cache_line_bytes) lane {
                       time_point now);
   /// Follows code of the program. Without `is_timed`, `start` may be up to a tick too early.
   void settle(lane_turn& turn_that_ran, time_point start, bool is_timed, bool is_later_work);
+  void note_end_of_step(time_point start, bool is_timed, bool is_later_work);
+  void respond(lane_turn& ended, bool knows_time);
   void complete(key_request& request, attempt_outcome&& outcome, time_point now);
   void hand_over(key_request& request, attempt_outcome&& outcome);
 
-  /// These two return the time.
+  /// These three return the time.
   time_point read_clock();
+  [[nodiscard]] time_point begin_measuring();
   time_point measure(time_point start);
   void count_success(duration elapsed, bool is_sample, bool is_background);
   [[nodiscard]] bool owes_time() const { return seam_ != nullptr && seam_->owes_time(); }
@@ -113,13 +137,16 @@ class alignas(2 * cache_line_bytes) lane {
   std::vector<lane_turn*> paused_turns_;
   std::uint64_t reported_background_ = 0;
   std::uint64_t reported_of_callers_ = 0;
-  duration run_time_{0};       // of the latest message that was timed
-  bool has_run_time_ = false;  // It is that of the present message.
+  std::uint32_t earlier_busy_receivers_ = 0;  // of its loop, when that message began
+  duration run_time_{0};                      // of the latest message that was timed
+  bool has_run_time_ = false;                 // It is that of the present message.
   bool is_closed_ = false;
   // Its loop is hot, it is quick, it needs no permits, and nothing needs the time of each message.
   bool samples_ = false;
-  bool skips_sends_ = false;  // likewise, with `has_quick_sends_`
-  bool is_sample_ = false;    // The present message is timed by chance.
+  bool skips_sends_ = false;   // likewise, with `has_quick_sends_`
+  bool runs_series_ = false;   // likewise, without `save`
+  bool checks_sends_ = false;  // A plain send may suspend, or need a span.
+  bool is_sample_ = false;     // The present message is timed by chance.
 };
 
 }  // namespace troupe::detail

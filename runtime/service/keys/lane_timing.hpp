@@ -44,6 +44,9 @@ class lane_timing {
     --until_sample_;
     return true;
   }
+  /// The same for many: so many may go without a time, and then have.
+  [[nodiscard]] std::uint32_t until_sample() const noexcept { return until_sample_; }
+  void skip(std::uint32_t messages) noexcept { until_sample_ -= messages; }
   /// After a tick. So handlers that have become slow are noticed within that time.
   void sample_soon() noexcept { until_sample_ = std::min(until_sample_, 1U); }
   /// For each send that it times then. The gaps vary, so that no rhythm of the program hides a kind of message.

@@ -265,6 +265,7 @@ void lane_turn::abandon() {
   added_.clear();  // Nobody adds to a turn that is shut.
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): it reads the error of a result only after a check
 turn_pool::~turn_pool() {
   for (lane_turn* const each : spare_) std::ignore = each->leave(nullptr);
 }

@@ -59,7 +59,7 @@ class lane_turn final : public turn {
   /// It ends, and responds with this in place of its handler.
   void crash(caf::error reason);
   [[nodiscard]] bool has_outcome() const noexcept { return outcome_.has_value(); }
-  [[nodiscard]] attempt_outcome& outcome_of_request() noexcept { return outcome_.value(); }
+  [[nodiscard]] attempt_outcome& outcome_of_request() { return outcome_.value(); }
   /// Follows `outcome_of_request`.
   void forget_request() noexcept {
     outcome_.reset();
@@ -75,7 +75,7 @@ class lane_turn final : public turn {
   [[nodiscard]] bool is_unshared() const noexcept;
   using turn::reset;
 
-  fatal_mark mark;                    // of its request
+  fatal_mark mark;                   // of its request
   in_place_run* borrower = nullptr;  // gets `release`, if the turn is only the context of that
 
  private:
@@ -119,7 +119,7 @@ class lane_turn final : public turn {
   std::shared_ptr<key_request> unanswered_;
   std::optional<attempt_outcome> outcome_;
   std::vector<posted> taken_;
-  std::size_t next_ = 0;                // in `taken_`
+  std::size_t next_ = 0;                 // in `taken_`
   std::unique_ptr<timer_table> sleeps_;  // null until it needs one
   registered_turn entry_;
 
@@ -136,7 +136,10 @@ class turn_pool {
  public:
   turn_pool(const key_runner_setup& runners, std::shared_ptr<const lane_setup> setup,
             key_scheduler& scheduler)
-      : runners_(&runners), setup_(std::move(setup)), scheduler_(&scheduler), seeds_(setup_->seed) {}
+      : runners_(&runners),
+        setup_(std::move(setup)),
+        scheduler_(&scheduler),
+        seeds_(setup_->seed) {}
   ~turn_pool();
   turn_pool(const turn_pool&) = delete;
   turn_pool& operator=(const turn_pool&) = delete;

@@ -20,6 +20,8 @@ class linked_list {
     (last_ == nullptr ? first_ : last_->*Next) = &node;
     last_ = &node;
   }
+  /// For an empty list, and a node that was in none.
+  void push_only(Node& node) noexcept { first_ = last_ = &node; }
   void insert_after(Node& earlier, Node& node) noexcept {
     node.*Previous = &earlier;
     node.*Next = earlier.*Next;

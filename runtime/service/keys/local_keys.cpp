@@ -167,9 +167,9 @@ time_point local_keys::tick() {
   if (has_waiting_calls_.exchange(false)) route_waiting_calls(time);
   next_tick_ = time_point::max();
   const time_point for_calls = has_waiting_calls_ ? time + max_wait_for_lane : time_point::max();
-  std::ignore = lower_next_tick(
-      std::min({for_calls, requests_.next_deadline(), permits_.next_due(), lifecycle_.next_alarm(),
-                scheduler_->turns().next_due()}));
+  std::ignore =
+      lower_next_tick(std::min({for_calls, requests_.next_deadline(), permits_.next_due(),
+                                lifecycle_.next_alarm(), scheduler_->turns().next_due()}));
   return next_tick_;
 }
 

@@ -172,7 +172,8 @@ class local_keys final : public client_home,
   key_supervisor supervisor_{*this, setup()};
   key_watches watches_{*this, threads_, setup().max_messages()};
   life_steps steps_{*this, deps_.worker_paths.size()};
-  std::vector<std::shared_ptr<lane>> lanes_ = decltype(lanes_)(deps_.loops->width());  // see `lane_at`
+  std::vector<std::shared_ptr<lane>> lanes_ =
+      decltype(lanes_)(deps_.loops->width());  // see `lane_at`
 };
 
 }  // namespace troupe::detail

@@ -66,7 +66,7 @@ inline ready_item loop::pop_own() {
   return is_alone_ ? ring_.pop_alone() : ring_.pop();
 }
 
-inline ready_item loop::next() {
+ready_item loop::next() {
   const std::uint64_t step = steps_.load(std::memory_order_relaxed) + 1;
   steps_.store(step, std::memory_order_relaxed);
   if (step % steps_between_shared != 0) [[likely]] {
@@ -92,28 +92,34 @@ void loop::keep_or_return(ready_item item) {
   if (!runs_hot_ || !ring_.push(item)) key_scheduler::put_back(item);
 }
 
-inline void loop::run_item(ready_item item) {
+inline ready_item loop::run_item(ready_item item) {
   lane* own = only_lane_;
   if (own == nullptr) {
     key_scheduler& its_class = key_scheduler::of(item);
     own = its_class.slot(index_).entered.load(std::memory_order_relaxed);
     if (own == nullptr) [[unlikely]]
-      return run_in_new_lane(item, its_class);
+      own = enter(item, its_class);
+    if (own == nullptr) [[unlikely]]
+      return {};
   }
-  item.is_turn() ? own->resume(item.turn()) : own->run(item.key());
+  if (!item.is_turn()) [[likely]]
+    return own->run(item.key());
+  own->resume(item.turn());
+  return {};
 }
 
-[[gnu::noinline]] void loop::run_in_new_lane(ready_item item, key_scheduler& its_class) {
+[[gnu::noinline]] lane* loop::enter(ready_item item, key_scheduler& its_class) {
   std::shared_ptr<local_keys> keys = its_class.keys();
   lane* const own = keys ? keys->lane_at(*this) : nullptr;
   if (own == nullptr) {
     count_message();
-    return key_scheduler::put_back(item);
+    key_scheduler::put_back(item);
+    return nullptr;
   }
   entered_.push_back({.own = own, .keys = std::move(keys)});
   its_class.slot(index_).entered = own;
   own->refresh();
-  item.is_turn() ? own->resume(item.turn()) : own->run(item.key());
+  return own;
 }
 
 [[gnu::hot, gnu::flatten]] bool loop::run(int& budget) {
@@ -121,10 +127,15 @@ inline void loop::run_item(ready_item item) {
   budget_ = budget - cost_of_message;
   begin_run();
   if (runs_hot_) hot_loop_of_thread = {.group = group_, .own = this};
-  ready_item item;
-  while ((item = next())) {
-    run_item(item);
-    if (budget_ <= 0) break;
+  ready_item item = next();
+  while (item) {
+    if (const ready_item taken = run_item(item)) {
+      item = taken;
+    } else if (budget_ <= 0) {
+      break;
+    } else {
+      item = next();
+    }
   }
   hot_loop_of_thread = {};
   if (!runs_hot_) leave_lanes();
@@ -181,9 +192,9 @@ void loop::balance() {
   if (runs_hot_ && !is_alone_ && backlog() > 0) group_->share(*this);
 }
 
-[[gnu::noinline]] void loop::record(duration elapsed, std::uint32_t weight) {
-  timing_.record(elapsed);
-  budget_ -= static_cast<int>(std::min(elapsed * weight, time_of_run) * full_budget / time_of_run);
+[[gnu::noinline]] void loop::record(duration time_of_step, duration spent) {
+  timing_.record(time_of_step);
+  budget_ -= static_cast<int>(std::min(spent, time_of_run) * full_budget / time_of_run);
   if (!runs_hot_ && group_->can_heat() && timing_.completes_burst(now_)) group_->heat(*this);
   if (has_ticked()) budget_ = 0;
 }

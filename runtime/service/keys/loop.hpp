@@ -55,6 +55,11 @@ class alignas(2 * cache_line_bytes) loop : public interface {
            ring_.push(ready_item(key));
   }
   [[nodiscard]] bool add(lane_turn& resumed) noexcept { return ring_.push(ready_item(resumed)); }
+  /// After true, `add_in_room` may take the place of `add` once.
+  [[nodiscard]] bool has_room() const noexcept {
+    return !has_tree_ && ring_.size() < ready_ring::capacity;
+  }
+  void add_in_room(ready_key key) noexcept { ring_.push_in_room(ready_item(key)); }
   /// For the first send to an entity that a handler has just made. The newest child runs first, and so does what it sets
   /// off until the next tick. So a tree of entities stays small and in the cache.
   [[nodiscard]] bool add_child(key_cell& cell) noexcept;
@@ -64,6 +69,8 @@ class alignas(2 * cache_line_bytes) loop : public interface {
   void note_busy_receiver() noexcept { ++busy_receivers_; }
 
   // For lanes.
+  /// Removes the item that is to run next, if there is one.
+  [[nodiscard]] ready_item next();
   /// The latest time that it knows. While it is hot, that may be a tick ago.
   [[nodiscard]] time_point now() const noexcept { return now_; }
   void set_now(time_point time) noexcept { now_ = time; }
@@ -73,14 +80,16 @@ class alignas(2 * cache_line_bytes) loop : public interface {
     return tick_time_.load(std::memory_order_relaxed) != tick_;
   }
   [[nodiscard]] bool has_budget() const noexcept { return budget_ > 0; }
-  void count_quick_send() noexcept { ++messages_; }
+  void count_quick_sends(std::uint32_t count) noexcept { messages_ += count; }
   void count_message() noexcept {
     budget_ -= cost_of_message;
     ++messages_;
   }
   void end_run() noexcept { budget_ = 0; }
-  /// For a handler that has ended at `now`. It stands for `weight` messages.
-  void record(duration elapsed, std::uint32_t weight);
+  /// Counts the sends that have found their receivers busy. It begins anew with each period.
+  [[nodiscard]] std::uint32_t busy_receivers() const noexcept { return busy_receivers_; }
+  /// For a handler that has ended at `now`. `spent` is the time that it stands for.
+  void record(duration time_of_step, duration spent);
   [[nodiscard]] bool has_other_work() const noexcept {
     return backlog() > 0 || has_offers_->load(std::memory_order_relaxed);
   }
@@ -111,12 +120,13 @@ class alignas(2 * cache_line_bytes) loop : public interface {
   void begin_period();
   void leave_lanes();
   void balance();
-  [[nodiscard]] ready_item next();
   [[nodiscard]] ready_item next_with_shared();
   [[nodiscard]] ready_item pop_own();
   [[nodiscard]] key_cell* pop_child();
-  void run_item(ready_item item);
-  void run_in_new_lane(ready_item item, key_scheduler& its_class);
+  /// Returns the next item if the lane has taken that already.
+  [[nodiscard]] ready_item run_item(ready_item item);
+  /// Returns null if the class has no lane here. It then has the item again.
+  [[nodiscard]] lane* enter(ready_item item, key_scheduler& its_class);
   void keep_or_return(ready_item item);
   /// Removes so many of its items, or all. For any thread if it has siblings.
   [[nodiscard]] std::vector<ready_item> take_items(std::size_t count);

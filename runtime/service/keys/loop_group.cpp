@@ -284,8 +284,7 @@ void loop_group::await_leaving(const key_scheduler& left) {
     lock held(lock_);
     const std::uint64_t runs = each->runs_;
     const bool may_run_handler = runs % 2 == 1 && left.slot(each->index_).entered != nullptr;
-    each->tick_time_.store(std::chrono::steady_clock::now(), std::memory_order_relaxed);
-    held.unlock();
+    each->is_ticked_ ? cool(*each, held) : held.unlock();  // A hot one keeps the class.
     while (may_run_handler && each->runs_ == runs && std::chrono::steady_clock::now() < end)
       std::this_thread::sleep_for(std::chrono::microseconds(50));
   }

@@ -38,7 +38,9 @@ struct alignas(std::max_align_t) key_message {
   shared_attributes attributes;
   const value_operations* operations = nullptr;  // of the content; null for a call
   message_kind kind;
-  bool is_waiting = false;       // see `mailbox::push`
+  bool is_waiting = false;  // see `mailbox::push`
+  bool is_plain = false;    // It is a send with ids and without attributes, and holds its content.
+  std::uint8_t offset_in_burst = 0;  // see `burst_memory`
   // Only for prefetching: where a later message of its mailbox was put, in units of the alignment from this one.
   std::int32_t distance_to_later = 0;
 };
@@ -91,6 +93,8 @@ class mailbox {
     waiting_ += is_waiting ? 1 : 0;
     messages_.push(message);
   }
+  /// The same for an empty mailbox.
+  void push_only(key_message& message) noexcept { messages_.push_only(message); }
   void push_waiting_send(key_message& message) noexcept {
     message.is_waiting = true;
     messages_.push(message);
@@ -125,7 +129,8 @@ class mailbox {
   /// The same for the first message, if that is no call.
   [[nodiscard]] key_message& pop_send() noexcept {
     key_message& message = messages_.pop();
-    waiting_ -= message.is_waiting ? 1 : 0;
+    if (!message.is_waiting) return message;
+    --waiting_;
     if (message.distance_to_later != 0) {  // A long mailbox has left the cache.
       const std::intptr_t address = address_of(message) + message.distance_to_later * unit;
       // NOLINTNEXTLINE(performance-no-int-to-ptr): that message may be gone, and is not read

@@ -2,6 +2,7 @@
 
 #include <new>
 
+#include "runtime/service/keys/burst_memory.hpp"
 #include "runtime/service/keys/key_request.hpp"
 
 // A message that is no call is one allocation: its `key_message`, and then its content. A call owns itself.
@@ -28,25 +29,33 @@ inline constexpr value_operations shared_content{
   return message.operations == &shared_content ? static_cast<any_value*>(storage)->get() : storage;
 }
 
-/// It runs destructors of the program, so no lock may be held. It leaves a call alone, which must still exist.
+/// For a message that is no call, and has no attributes. It runs a destructor of the program, so no lock may be held.
+inline void delete_plain_message(key_message& message) noexcept {
+  const value_operations& operations = *message.operations;
+  operations.destroy(storage_of(message));
+  if (message.offset_in_burst != 0) return burst_memory::release(&message, message.offset_in_burst);
+  blocks_of_thread.put(&message, sizeof(key_message) + operations.bytes);
+}
+
+/// It leaves a call alone, which must still exist.
 struct message_deleter {
   void operator()(key_message* message) const noexcept {
     if (message->is_call()) return;
-    const value_operations& operations = *message->operations;
-    operations.destroy(storage_of(*message));
-    const std::size_t bytes = sizeof(key_message) + operations.bytes;
-    std::destroy_at(message);
-    blocks_of_thread.put(message, bytes);
+    message->attributes.reset();
+    delete_plain_message(*message);
   }
 };
 using owned_message = std::unique_ptr<key_message, message_deleter>;
 
-/// Moves from `content`.
+/// Moves from `content`. Without `memory` in the place, it takes its own.
 [[nodiscard]] inline owned_message make_message(message_kind kind, const log_context& ids,
                                                 const shared_attributes& attributes, void* content,
-                                                const value_operations& operations) {
-  void* const memory = blocks_of_thread.take(sizeof(key_message) + operations.bytes);
-  auto* const message = ::new (memory) key_message(kind, ids, attributes);
+                                                const value_operations& operations,
+                                                burst_memory::place place = {}) {
+  if (place.memory == nullptr)
+    place.memory = blocks_of_thread.take(sizeof(key_message) + operations.bytes);
+  auto* const message = ::new (place.memory) key_message(kind, ids, attributes);
+  message->offset_in_burst = place.offset;
   message->operations = &operations;
   operations.move(content, storage_of(*message));
   return owned_message(message);

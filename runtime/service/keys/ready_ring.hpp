@@ -54,12 +54,15 @@ class ready_ring {
   }
   /// Returns false if it is full.
   [[nodiscard]] bool push(ready_item item) noexcept {
-    const std::size_t tail = tail_.load(std::memory_order_relaxed);
-    if (tail - head_.load(std::memory_order_acquire) == capacity) [[unlikely]]
+    if (size() == capacity) [[unlikely]]
       return false;
+    push_in_room(item);
+    return true;
+  }
+  void push_in_room(ready_item item) noexcept {
+    const std::size_t tail = tail_.load(std::memory_order_relaxed);
     items_[tail % capacity].store(item, std::memory_order_relaxed);
     tail_.store(tail + 1, std::memory_order_release);
-    return true;
   }
   [[nodiscard]] ready_item pop() noexcept {
     std::size_t head = head_.load(std::memory_order_acquire);

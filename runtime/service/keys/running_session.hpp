@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/node/scheduler.hpp"
+#include "runtime/service/calls/awaiting_session.hpp"
 #include "runtime/service/keys/key_runner.hpp"
 
 // What the runner of keys shares with their lanes.
@@ -27,15 +28,11 @@ struct worker_owner {
   }
 };
 
-struct running_session : key_session {
+struct running_session : awaiting_session {
   explicit running_session(const key_runner_setup& setup) noexcept {
     encode = setup.encode;
     max_timers = setup.max_timers;
   }
-
-  // Only a `turn` has these two.
-  std::shared_ptr<const keyed_request> request;
-  bool is_open = false;
 };
 
 [[nodiscard]] inline error check_no_outbox(const std::vector<key_send>& sends) {

@@ -117,7 +117,6 @@ std::optional<any_result> turn::begin(std::shared_ptr<key_request>&& taken) {
 
 [[gnu::noinline]] std::optional<any_result> turn::run_behind_gate() {
   unconfirmed_ = *job_->unconfirmed;
-  unconfirmed_.session = shared_from_this();
   const unconfirmed_state seen = unconfirmed_;
   const unconfirmed_scope gated(&seen);
   return run();

@@ -22,13 +22,14 @@ class attached_worker : public worker_lane {
   void open(handler_runner& runner) final {
     runner_ = &runner;
     runner.shared_scope()->has_local_keys = !keys_->setup().cluster;
-    setup_ = std::make_shared<const lane_setup>(lane_setup{.options = options_,
-                                                           .host = keys_->host,
-                                                           .queue = runner.shared_queue(),
-                                                           .scope = runner.shared_scope(),
-                                                           .screen = runner.screen().quarantine(),
-                                                           .site = runner.site(),
-                                                           .seed = runner.shared_scope()->random()});
+    setup_ =
+        std::make_shared<const lane_setup>(lane_setup{.options = options_,
+                                                      .host = keys_->host,
+                                                      .queue = runner.shared_queue(),
+                                                      .scope = runner.shared_scope(),
+                                                      .screen = runner.screen().quarantine(),
+                                                      .site = runner.site(),
+                                                      .seed = runner.shared_scope()->random()});
     open_loop();
     keys_->scheduler().attach(*slot_, setup_);
     keys_->steps().attach(slot_index(), runner);
@@ -84,9 +85,7 @@ class worker_loop final : public attached_worker,
     queue.is_needed.store(true, std::memory_order_relaxed);
   }
   void end_pause() override { lane_.value().end_pause(); }
-  [[nodiscard]] bool has_open_turns() const override {
-    return keys_->scheduler().suspended() > 0;
-  }
+  [[nodiscard]] bool has_open_turns() const override { return keys_->scheduler().suspended() > 0; }
   void step_aside() override {
     is_aside_.store(true, std::memory_order_relaxed);
     keys_->scheduler().group().step_aside(*this);

@@ -17,8 +17,8 @@ namespace troupe::detail {
 /// One thread at a time calls the three `add` functions. Any thread may call the others.
 class alignas(cache_line_bytes) success_tally {
  public:
-  void add_untimed(bool is_background) noexcept {
-    increment(is_background ? untimed_background_ : untimed_of_callers_);
+  void add_untimed(bool is_background, std::uint64_t count = 1) noexcept {
+    increment(is_background ? untimed_background_ : untimed_of_callers_, count);
   }
   /// For a success that was chosen by chance, and stands for the untimed ones before it.
   void add_sample(duration elapsed, bool is_background) {
@@ -50,8 +50,8 @@ class alignas(cache_line_bytes) success_tally {
   }
 
  private:
-  static void increment(std::atomic<std::uint64_t>& count) noexcept {
-    count.store(count.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
+  static void increment(std::atomic<std::uint64_t>& count, std::uint64_t step = 1) noexcept {
+    count.store(count.load(std::memory_order_relaxed) + step, std::memory_order_relaxed);
   }
   void settle() noexcept {
     const std::uint64_t untimed = untimed_background_.load(std::memory_order_relaxed) +

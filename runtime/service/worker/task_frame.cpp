@@ -255,8 +255,7 @@ void task_set::start(position added) {
 // After an exception the handler stays, so that nothing responds before the worker has ended.
 void task_set::finish(position ended) {
   if (ended->frame->thrown) {
-    if (task_scope* const scope = scope_of(ended->context))
-      scope->has_failed_task = true;
+    if (task_scope* const scope = scope_of(ended->context)) scope->has_failed_task = true;
   }
   any_result response = ended->take(*ended->frame);
   const auto target = std::move(ended->response);

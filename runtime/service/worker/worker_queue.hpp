@@ -63,9 +63,9 @@ struct alignas(64) worker_queue {  // It shares no cache line with that of a sib
   void (*schedule)(caf::strong_actor_ptr& actor, caf::execution_unit& unit) = nullptr;
 
   std::atomic<std::size_t> suspended = 0;  // requests that it has begun, and responds to later
-  std::atomic<bool> is_free = false;     // It has started, and runs no code of the program.
-  std::atomic<bool> is_ejected = false;  // The worker is woken when this changes.
-  std::atomic<bool> is_woken = false;    // The worker resets it before that turn.
+  std::atomic<bool> is_free = false;       // It has started, and runs no code of the program.
+  std::atomic<bool> is_ejected = false;    // The worker is woken when this changes.
+  std::atomic<bool> is_woken = false;      // The worker resets it before that turn.
   std::atomic<bool> is_needed =
       false;  // by the dispatcher. A worker with a lane asks it only then.
   std::atomic<bool> calls_came_first = false;  // It was woken for them, before any posted function.

@@ -723,6 +723,28 @@ TEST_F(an_actor, that_is_stopped_begins_no_message_that_waits_at_a_limit) {
   EXPECT_EQ(lost("unavailable", "keys"), 1);
 }
 
+TEST_F(an_actor, that_is_stopped_loses_no_timer_or_notice_that_waits_at_a_limit) {
+  const keyed_options slow{.service = {.rate_limit = {.total = 1, .total_burst = 1}}};
+  const auto ticking = spawn(add<plain>("timers", slow), "a");
+  const auto watcher = spawn(add<plain>("watchers", slow), "w");
+  const auto make = [this](const std::string&) { return saving{&events_}; };
+  const auto saver = services_.add_keyed<saving>("savers", slow, make).for_key("s");
+  settle();
+  run(ticking, [](call_context& context) { timers_of<plain>(context).set_timer("tick", 1ms, 1); });
+  watcher.send(1);
+  run(saver, [](call_context&) {});
+  plain_.for_key("nobody").monitor(watcher);
+  plain_.for_key("nobody").watch(saver, read{});
+  pass(100ms);
+  ticking.stop();
+  watcher.stop();
+  saver.stop();
+  pass(5s);
+  EXPECT_EQ(events_.take(), "starts, stopped at 8");
+  for (const char* const service : {"timers", "watchers", "savers"})
+    EXPECT_EQ(lost("unavailable", service) + lost("overloaded", service), 0) << service;
+}
+
 TEST_F(an_actor, with_a_key_begins_anew_for_the_sends_that_its_stop_has_overtaken_at_a_limit) {
   struct listener {
     using requests = one_of<int>;

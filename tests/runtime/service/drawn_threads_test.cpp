@@ -434,10 +434,9 @@ void program::send(author& source, const any_actor& target, bool is_relay) {
   step message = make_step(source, purpose::send);
   message.is_relay = is_relay;
   message.throws &= !is_relay;
-  // The messages that a stop overtakes begin a new entity. One with `save` may lose the one that is at the router.
-  message.receipt->is_owed = !stops_midway_ && !message.throws &&
-                             !std::holds_alternative<actor_ref<saved>>(target) &&
-                             (is_relay || std::ranges::contains(entities_, target));
+  // The messages that a stop overtakes begin a new entity.
+  message.receipt->is_owed =
+      !stops_midway_ && !message.throws && (is_relay || std::ranges::contains(entities_, target));
   const bool awaits = !is_relay && source.depth > 0 && source.random.chance(0.3);
   std::visit(
       [&](const auto& actor) {

@@ -1,0 +1,17 @@
+#pragma once
+
+#include <troupe/keyed.hpp>
+
+#include <memory>
+
+namespace troupe::detail {
+
+struct keyed_request;
+
+/// What a call learns of the entity that awaits it. Each `key_lifetime` is one. Only the scope of its handler may read it.
+struct awaiting_session : key_session {
+  std::shared_ptr<const keyed_request> request;
+  bool is_open = false;  // Otherwise the request has ended, or there is none.
+};
+
+}  // namespace troupe::detail
