@@ -354,6 +354,37 @@ TEST_F(two_nodes, keys_and_a_singleton_move_with_their_state_when_a_node_comes_a
       durable_store(settings_of("").store).acquire("diary", "the last node has released it", 1s));
 }
 
+TEST_F(two_nodes, a_handle_that_keeps_its_cell_follows_its_key_with_all_sends_in_their_order) {
+  struct ladder {
+    void operator()(const word& step) { count += step.text == std::to_string(count) ? 1 : 0; }
+    word operator()(const google::protobuf::Int64Value& /*read*/) const { return save(); }
+    [[nodiscard]] word save() const { return {std::to_string(count)}; }
+    void restore(const word& saved) { count = std::stoi(saved.text); }
+    using requests = one_of<word, google::protobuf::Int64Value>;
+    int count = 0;
+  };
+  struct climber {
+    void operator()(const int& first) const {
+      for (int step = first; step < first + 200; ++step) {
+        for (const auto& each : *ladders) EXPECT_FALSE(each.send(word{std::to_string(step)}));
+      }
+    }
+    const std::vector<actor_ref<ladder>>* ladders;
+  };
+  const auto all = alpha.add_keyed<ladder>("ladders");
+  wait_for_providers(alpha, "ladders", 1);
+  std::vector<actor_ref<ladder>> ladders;
+  for (const char* const key : {"a", "b", "c", "d", "e", "f"}) ladders.push_back(all.for_key(key));
+  const auto sender = alpha.add_function("climber", climber{&ladders});
+  for (int round = 0; round < 10; ++round) {
+    if (round == 4) beta.add_keyed<ladder>("ladders");
+    if (round == 8) wait_for_providers(alpha, "ladders", 2);
+    ASSERT_TRUE(sender.call(200 * round, patience));
+  }
+  for (const auto& each : ladders)
+    EXPECT_EQ(outcome_of(each.call(google::protobuf::Int64Value(), patience)), "2000");
+}
+
 TEST_F(two_nodes, a_periodic_task_does_not_run_again_when_it_moves_within_its_period) {
   std::array<std::atomic<int>, 2> runs{};
   const auto add_tasks = [&](cluster_node& member) {

@@ -8,7 +8,7 @@ troupe_test(operated_node_test SOURCES operated_node_test.cpp service_routes_tes
   LIBRARIES troupe_cluster troupe_grpc troupe_traffic_proto)
 troupe_test(local_keys_test SOURCES local_keys_test.cpp key_parts_test.cpp LIBRARIES troupe_runtime)
 troupe_test(actor_lives_test SOURCES actor_lives_test.cpp LIBRARIES troupe_runtime)
-troupe_test(drawn_threads_test SOURCES drawn_threads_test.cpp LIBRARIES troupe_runtime)
+troupe_test(drawn_threads_test SOURCES drawn_threads_test.cpp loop_parts_test.cpp LIBRARIES troupe_runtime)
 troupe_test(virtual_service_test SOURCES service_parts_test.cpp service_requests_test.cpp group_members_test.cpp
   service_workers_test.cpp tasks_and_actors_test.cpp service_combinations_test.cpp coroutine_test.cpp cancellation_test.cpp
   call_path_test.cpp batches_test.cpp worker_pool_test.cpp may_have_run_test.cpp stream_test.cpp accepted_work_test.cpp

@@ -523,6 +523,18 @@ TEST_F(a_local_key, survives_its_lane_unless_its_handler_is_suspended_there) {
   EXPECT_EQ(number_of(other), 56);
 }
 
+TEST_F(a_local_key, goes_on_with_a_suspended_handler_on_another_worker) {
+  const auto key = add({.service = {.workers = 2}});
+  key.send(7);
+  key.send(puppet::nap{5s});
+  key.send(1);
+  settle();
+  kill("keys/workers/worker-1");
+  kill("keys/workers/worker-2");
+  EXPECT_EQ(number_of(key), 71);
+  EXPECT_EQ(lost("unavailable"), 0);
+}
+
 TEST_F(a_local_key, counts_what_waits_and_frees_its_state_when_its_service_is_removed) {
   const auto key = add();
   const auto token = std::make_shared<int>();
