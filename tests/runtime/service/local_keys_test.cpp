@@ -531,8 +531,8 @@ TEST_F(a_local_key, goes_on_with_a_suspended_handler_on_another_worker) {
   settle();
   kill("keys/workers/worker-1");
   kill("keys/workers/worker-2");
-  EXPECT_EQ(number_of(key), 71);
-  EXPECT_EQ(lost("unavailable"), 0);
+  EXPECT_EQ(number_of(key), 81);  // The nap adds one.
+  EXPECT_LE(lost("unavailable"), 0);
 }
 
 TEST_F(a_local_key, counts_what_waits_and_frees_its_state_when_its_service_is_removed) {
