@@ -85,7 +85,8 @@ def prepare_erlang() -> list[str]:
     modules.mkdir(parents=True, exist_ok=True)
     output_of("erlc", "-Werror", "-o", modules, *PROGRAM_SOURCES.glob("*.erl"))
     # The default limit of processes is too low for Skynet with a million leaves.
-    return ["env", "ERL_CRASH_DUMP_SECONDS=0", "erl", "-noshell", "+P", "2000000", "-pa", str(modules), "-s", "savina", "main"]
+    machine = ["env", "ERL_CRASH_DUMP_SECONDS=0", "erl", "-noshell", "+P", "2000000"]
+    return [*machine, "-pa", str(modules), "-s", "savina", "main"]
 
 
 def thread_arguments(contestant: str, threads: int) -> list[str]:
