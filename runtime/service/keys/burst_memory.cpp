@@ -20,7 +20,7 @@ struct alignas(block_unit) burst_memory::block {
   // Until it is closed, it counts as many messages as could ever fit.
   std::atomic<std::uint32_t> messages = max_block_units;
   // Only the sender uses these.
-  std::uint32_t made = 0;
+  std::uint32_t allocated = 0;
   std::uint32_t used_units = 1;
   std::uint32_t units = 0;
 };
@@ -31,7 +31,7 @@ void burst_memory::count_down(block& used, std::uint32_t count) noexcept {
 
 void burst_memory::close(burst& its) noexcept {
   if (block* const full = std::exchange(its.open, nullptr))
-    count_down(*full, max_block_units - full->made);
+    count_down(*full, max_block_units - full->allocated);
 }
 
 [[gnu::noinline]] burst_memory::place burst_memory::take(burst& its, std::size_t bytes) {
@@ -49,7 +49,7 @@ void burst_memory::close(burst& its) noexcept {
   block& open = *its.open;
   const std::uint32_t offset = open.used_units;
   open.used_units += static_cast<std::uint32_t>(needed);
-  ++open.made;
+  ++open.allocated;
   // The lock of the receiver would wait for the stores of the next message.
   const auto* const next = reinterpret_cast<const char*>(&open + open.used_units);
   __builtin_prefetch(next + 32, 1);

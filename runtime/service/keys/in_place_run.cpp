@@ -45,9 +45,9 @@ in_place_run::outcome in_place_run::run_object(key_cell& cell, key_message& mess
 [[gnu::noinline]] any_keyed_worker& in_place_run::make_worker() {
   const key_setup& setup = keys_.setup();
   cell_->worker = setup.runners.make(cell_->name);
-  auto& made = *static_cast<any_keyed_worker*>(cell_->worker.get());
-  if (setup.worker().has_start_hook) made.start({}, context());
-  return made;
+  auto& object = *static_cast<any_keyed_worker*>(cell_->worker.get());
+  if (setup.worker().has_start_hook) object.start({}, context());
+  return object;
 }
 
 void in_place_run::open() { throw std::logic_error("a handler that suspends needs a record"); }

@@ -96,13 +96,13 @@ lane_turn::~lane_turn() { scheduler_->turns().remove(entry_); }
                                              std::shared_ptr<const lane_setup> setup,
                                              std::shared_ptr<key_scheduler> scheduler,
                                              std::uint64_t seed) {
-  auto made = make_transient<lane_turn>(runners, std::move(setup), std::move(scheduler), seed);
-  lane_turn& own = *made;
+  auto shared = make_transient<lane_turn>(runners, std::move(setup), std::move(scheduler), seed);
+  lane_turn& own = *shared;
   own.context_
       .emplace(request_id{}, trace_id{}, time_point{},
-               std::shared_ptr<worker_scope>(made, &own.scope_))
-      .set_key(made);
-  own.self_ = std::move(made);
+               std::shared_ptr<worker_scope>(shared, &own.scope_))
+      .set_key(shared);
+  own.self_ = std::move(shared);
   if (!own.scheduler_->turns().add(own.entry_)) own.shut();
   return own;
 }
