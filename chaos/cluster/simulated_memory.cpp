@@ -40,7 +40,10 @@ class simulated_memory::stored_key final : public cluster::loaded_key {
   void clear() override {
     if (!key_->is_cleared) memory_.remove(key_);
   }
-  void confirm(std::uint64_t /*version*/, std::function<void()> done) override { done(); }
+  void confirm(std::uint64_t /*version*/, const cluster::turn_outputs& /*outputs*/,
+               std::function<void()> done) override {
+    done();
+  }
 
  private:
   simulated_memory& memory_;

@@ -55,7 +55,7 @@ error lasting_client::watch_key(const std::shared_ptr<service_client>& watcher,
   return host_->exists ? find_()->watch_key(watcher, notice) : lasting_host::not_running();
 }
 
-std::shared_ptr<detail::key_cell> lasting_client::key_in_memory() {
+std::shared_ptr<detail::entity_cell> lasting_client::key_in_memory() {
   return host_->exists ? find_()->key_in_memory() : nullptr;
 }
 

@@ -81,7 +81,7 @@ class lasting_client final : public detail::standalone_client {
   [[nodiscard]] std::shared_ptr<service_client> current() const override {
     return host_->exists ? find_() : nullptr;
   }
-  [[nodiscard]] std::shared_ptr<detail::key_cell> key_in_memory() override;
+  [[nodiscard]] std::shared_ptr<detail::entity_cell> key_in_memory() override;
   /// The actor ends with the start of the node that has it.
   [[nodiscard]] std::shared_ptr<service_client> spawn(detail::spawn_order& order) override;
   [[nodiscard]] detail::service_address address() const override {

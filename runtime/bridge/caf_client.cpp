@@ -16,8 +16,8 @@ constexpr const char* watched_service = "!caf";  // No service has this name.
 error stopping() { return detail::not_run({errc::stopping, "the node is stopping"}); }
 
 /// Null unless the actor is a key that stays on its node.
-std::shared_ptr<detail::key_cell> resident_key(detail::service_client& actor) {
-  std::shared_ptr<detail::key_cell> cell = actor.key_in_memory();
+std::shared_ptr<detail::entity_cell> resident_key(detail::service_client& actor) {
+  std::shared_ptr<detail::entity_cell> cell = actor.key_in_memory();
   return cell && !cell->keys().setup().cluster ? cell : nullptr;
 }
 
@@ -145,8 +145,9 @@ void caf_client::end_call(const std::shared_ptr<open_call>& call,
 
 error caf_client::watch_key(const std::shared_ptr<detail::service_client>& watcher,
                             const detail::any_value& notice) {
+  if (detail::is_output_held()) return detail::hold_watch(*this, watcher, notice);
   caf_watch watch{.name = target_.name};
-  if (const std::shared_ptr<detail::key_cell> cell = resident_key(*watcher)) {
+  if (const std::shared_ptr<detail::entity_cell> cell = resident_key(*watcher)) {
     auto stand_in = detail::watch_stand_in(*cell, watched_service, target_.name, notice);
     if (!stand_in) return std::move(stand_in).error();
     watch.stand_in = *std::move(stand_in);
@@ -164,7 +165,8 @@ error caf_client::watch_key(const std::shared_ptr<detail::service_client>& watch
 }
 
 void caf_client::unwatch_key(const std::shared_ptr<detail::service_client>& watcher) {
-  if (const std::shared_ptr<detail::key_cell> cell = resident_key(*watcher))
+  if (detail::is_output_held()) return detail::hold_unwatch(*this, watcher);
+  if (const std::shared_ptr<detail::entity_cell> cell = resident_key(*watcher))
     return detail::unwatch_stand_ins(*cell, watched_service, target_.name);
   std::ignore = with_actor([this, watcher](const result<caf::actor>& watched) {
     parts_->watches.remove(watched, target_.name, *watcher);

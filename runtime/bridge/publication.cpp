@@ -138,7 +138,7 @@ bool publication::has_room_for_send(detail::service_client& receiver) {
     return open < max_open || open < max_open + service.suspended_requests();
   }
   if (open < max_open_sends_of_key) return true;
-  const std::shared_ptr<detail::key_cell> key = receiver.key_in_memory();
+  const std::shared_ptr<detail::entity_cell> key = receiver.key_in_memory();
   if (!key || key->keys().setup().saves()) return false;
   const std::lock_guard hold(key->lock);
   return key->mailbox.waiting() < max_open_sends_of_key;

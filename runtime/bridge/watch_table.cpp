@@ -54,7 +54,7 @@ void watch_table::remove(const result<caf::actor>& watched, const std::string& n
 
 void watch_table::notify(const caf_watch& watch, end_reason reason, const error& problem) const
     try {
-  if (const std::shared_ptr<detail::key_cell> stand_in = watch.stand_in.lock())
+  if (const std::shared_ptr<detail::entity_cell> stand_in = watch.stand_in.lock())
     return detail::end_stand_in(*stand_in, detail::key_end::by(reason, problem));
   if (!watch.watcher) return;
   const auto* const maker = detail::envelope_of<detail::notice_maker>(watch.notice);

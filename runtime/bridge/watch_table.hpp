@@ -8,7 +8,7 @@ namespace troupe::bridge {
 struct caf_watch {
   std::string name;  // of the watched actor
   // A key that stays on this node has the stand-in of `distant_watches.hpp`, and every other watcher the rest.
-  std::weak_ptr<detail::key_cell> stand_in = {};
+  std::weak_ptr<detail::entity_cell> stand_in = {};
   std::shared_ptr<detail::service_client> watcher = {};
   detail::any_value notice = {};
   std::shared_ptr<const void> counted = {};

@@ -360,15 +360,17 @@ void cluster_client::note_local_send() {
 }
 
 bool cluster_client::try_post(void* message, const detail::value_operations& operations) {
-  detail::key_cell* const cell = cell_.load(std::memory_order_acquire);
+  detail::entity_cell* const cell = cell_.load(std::memory_order_acquire);
   return cell != nullptr && !has_open_messages(*target_, key_) &&
          cell->try_post(message, operations);
 }
 
 error cluster_client::post_moved(void* message, const detail::value_operations& operations,
                                  const detail::shared_attributes& attributes) {
+  if (detail::is_output_held()) return detail::hold_moved(*this, message, operations, attributes);
   if (!attributes && try_post(message, operations)) return {};
-  return post(operations.share(message), attributes, detail::send_mode::plain);
+  return post(detail::with_size(operations.share(message), operations.size), attributes,
+              detail::send_mode::plain);
 }
 
 // A new key is one of this node, so that its parent can watch it.
@@ -405,6 +407,7 @@ error cluster_client::watch_key(const std::shared_ptr<detail::service_client>& w
   if (key_.empty() || key_.size() > incoming_calls::max_key_bytes ||
       !target_->codecs.is_serializable() || (local != nullptr && !can_be_watched(local->offer)))
     return hosted_client::watch_key(watcher, notice);
+  if (detail::is_output_held()) return detail::hold_watch(*this, watcher, notice);
   wire::Watch record = watch_record();
   if (key_kept_here(local, *target_, key_, {}) != nullptr) {
     const auto cell = local->keys->directory().find_or_add(std::string(key_));
@@ -420,10 +423,11 @@ error cluster_client::watch_key(const std::shared_ptr<detail::service_client>& w
 }
 
 void cluster_client::unwatch_key(const std::shared_ptr<detail::service_client>& watcher) {
+  if (detail::is_output_held()) return detail::hold_unwatch(*this, watcher);
   if (!key_.empty()) cancel_watch(target_->hub, watch_record(), watcher);
 }
 
-std::shared_ptr<detail::key_cell> cluster_client::key_in_memory() {
+std::shared_ptr<detail::entity_cell> cluster_client::key_in_memory() {
   const auto desired = target_->hub->desired.get();
   const local_service* local = desired->find(target_->service);
   if (key_kept_here(local, *target_, key_, {}) == nullptr) return nullptr;
@@ -456,6 +460,10 @@ error cluster_client::try_send(detail::outgoing_request& request, response_callb
 }
 
 error cluster_client::invalidate(const detail::any_value& request) {
+  if (detail::is_output_held()) {
+    return detail::hold_effect(
+        *this, [request](detail::service_client& own) { return own.invalidate(request); });
+  }
   const auto desired = target_->hub->desired.get();
   const auto* local = desired->find(target_->service);
   const bool is_local =

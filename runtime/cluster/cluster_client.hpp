@@ -47,7 +47,7 @@ class cluster_client final : public detail::standalone_client, public detail::dr
   [[nodiscard]] error watch_key(const std::shared_ptr<detail::service_client>& watcher,
                                 const detail::any_value& notice) override;
   void unwatch_key(const std::shared_ptr<detail::service_client>& watcher) override;
-  [[nodiscard]] std::shared_ptr<detail::key_cell> key_in_memory() override;
+  [[nodiscard]] std::shared_ptr<detail::entity_cell> key_in_memory() override;
   [[nodiscard]] detail::service_address address() const override {
     return {target_->service, nullptr,
             target_->is_spawned ? std::string_view(target_->calls.member) : std::string_view()};
@@ -67,8 +67,8 @@ class cluster_client final : public detail::standalone_client, public detail::dr
   std::atomic<bool> is_unused_ = false;  // It stems from `new_key`, and has had no message.
   // A handle that sends to an entity of this node more than once keeps its cell. The gate of that cell notices a move.
   std::atomic<std::uint8_t> local_sends_ = 0;
-  std::atomic<detail::key_cell*> cell_ = nullptr;
-  std::shared_ptr<detail::key_cell> kept_cell_;  // is written once, before `cell_`
+  std::atomic<detail::entity_cell*> cell_ = nullptr;
+  std::shared_ptr<detail::entity_cell> kept_cell_;  // is written once, before `cell_`
 };
 
 /// Sends an invalidation to the other members that offer the service, without waiting for them.

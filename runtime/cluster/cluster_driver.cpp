@@ -182,7 +182,7 @@ void cluster_driver::gather_evidence(const local_service& service,
   if (!since) return;
   detail::run_off_links([keys = service.all_keys, actor = actor_, ejection, since = *since] {
     std::uint64_t count = 0;
-    keys->inspect([&](const detail::key_cell& cell) {
+    keys->inspect([&](const detail::entity_cell& cell) {
       if (cell.holder != nullptr && cell.holder->sent <= since) ++count;
     });
     post_to(actor, {[=](cluster_state&) { ejection->set_early_calls(since, count); }});

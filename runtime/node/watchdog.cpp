@@ -28,13 +28,21 @@ void watchdog::run() {
   mark_thread_as_shared();
   std::unique_lock hold(lock_);
   next_check_ = time_point::min() + held_grace;
+  // The memory of a burst goes back once no loop has been hot for this long.
+  constexpr duration trim_period = std::chrono::seconds(5);
+  time_point next_trim = std::chrono::steady_clock::now() + trim_period;
   while (!is_stopped_) {
     const time_point now = std::chrono::steady_clock::now();
     if (now >= next_tick_) {
       tick(hold, now);
+      next_trim = now + trim_period;
     } else if (now >= next_check_.load()) {
       next_check_ = time_point::max();
       hold.unlock();
+      if (now >= next_trim) {
+        spare_blocks::trim();
+        next_trim = now + trim_period;
+      }
       const time_point due = check(now);
       hold.lock();
       next_check_ = std::min(next_check_.load(), due);

@@ -4,7 +4,7 @@ troupe_actor_library(troupe_calls
           policies/breaker_gate.cpp worker/handler_runner.cpp worker/service_worker_actor.cpp policies/service_metrics.cpp policies/service_fallback.cpp
           worker/task_frame.cpp worker/worker_api.cpp worker/worker_queue.cpp worker/worker_screen.cpp worker/worker_responses.cpp worker/worker_ending.cpp
           worker/chunk_sink.cpp worker/compute_gate.cpp calls/lost_messages.cpp calls/send_api.cpp calls/requests_api.cpp
-          calls/output_gate.cpp calls/held_output.cpp
+          calls/output_gate.cpp calls/turn_output.cpp calls/held_output.cpp
   LIBRARIES troupe_node troupe_actors_breaker)
 
 # The keys in the memory of a node: unsaved, saved and stored ones.
@@ -15,7 +15,7 @@ troupe_actor_library(troupe_keys
           keys/mailbox.cpp keys/shedding_rule.cpp keys/key_cycles.cpp keys/key_commands.cpp keys/key_client.cpp
           keys/key_runner.cpp keys/key_names.cpp keys/key_supervisor.cpp keys/key_watches.cpp
           keys/life_steps.cpp keys/key_hooks.cpp keys/actors_api.cpp keys/actor_address.cpp keys/distant_watches.cpp
-          keys/stored_cell.cpp
+          keys/stored_cell.cpp keys/saved_object.cpp keys/quick_call.cpp keys/remembered_requests.cpp
   LIBRARIES troupe_calls)
 
 # The public interface of a node, and the services of the program that embeds it.

@@ -156,7 +156,7 @@ result<background_work> service_module::inspect_work() const {
     const std::shared_ptr<const local_keys> keys = listed.keys.lock();
     if (!keys) continue;
     if (keys->setup().cluster) continue;  // The cluster reports their work.
-    keys->inspect([&](const key_cell& cell) {
+    keys->inspect([&](const entity_cell& cell) {
       if (cell.has_timers() && cell.alarm)
         work.next_timer = std::min(work.next_timer, cell.alarm->due);
       if (const char* const defect = defect_of_lifetime(cell))
@@ -190,7 +190,7 @@ void service_module::rank_keys(mailbox_ranking& ranking) const {
   for (const service_roster::branch& listed : root_->environment().processes->roster.branches()) {
     const std::shared_ptr<const local_keys> keys = listed.keys.lock();
     if (!keys || keys->waiting() == 0) continue;
-    keys->inspect([&](const key_cell& cell) {
+    keys->inspect([&](const entity_cell& cell) {
       ranking.offer(cell.mailbox.waiting(), [&] {
         return ranked_mailbox{.kind = cell.is_spawned ? "spawned" : "key",
                               .path = listed.path,

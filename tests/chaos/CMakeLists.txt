@@ -26,6 +26,8 @@ troupe_test(simulated_cluster_test SOURCES simulated_cluster_test.cpp operated_c
   cluster_actors_test.cpp distant_actors_test.cpp distant_watches_test.cpp
   LIBRARIES troupe_simulation troupe_http_client troupe_cluster troupe_rollouts nlohmann_json::nlohmann_json LABELS chaos)
 
+troupe_test(whole_requests_test SOURCES whole_requests_test.cpp start_hooks_test.cpp LIBRARIES troupe_simulation troupe_cluster LABELS chaos)
+
 troupe_test(linearizability_test SOURCES linearizability_test.cpp LIBRARIES troupe_linearizability)
 # For `./dev check porcupine`.
 troupe_executable(drawn_histories SOURCES ../engines/porcupine/drawn_histories.cpp LIBRARIES troupe_linearizability)

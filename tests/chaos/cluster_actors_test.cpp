@@ -80,7 +80,8 @@ struct newer_ladder {
 struct metronome {
   using requests = one_of<number, command, query>;
 
-  void operator()(const actor_start& /*start*/, call_context& context) {
+  task<void> operator()(const actor_start& start, call_context& context) {
+    if (start.reason != start_reason::created) co_return;
     ++starts;
     timers_of<metronome>(context).repeat_timer("beat", 1s, step(1));
   }

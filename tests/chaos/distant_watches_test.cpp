@@ -55,6 +55,7 @@ struct room {
     const std::string& order = command.value();
     const actor_ref<room> self = this_actor<room>(context);
     if (order == "erase") this_key(context).erase();
+    if (order == "open") timers_of<room>(context).set_timer("keeps the room", 1000h, query());
     if (order.starts_with('+')) {
       EXPECT_FALSE(actor_at<session>(context, order.substr(1))->monitor(self));
       members.add_values()->set_string_value(order.substr(1));
@@ -103,7 +104,7 @@ class watches_in_a_cluster : public testing::Test {
   /// It lives on that node.
   actor_ref<room> new_room(const std::string& node) {
     const actor_ref<room> begun = room_at(cluster_.keys_of<room>(node, "rooms").new_key().key());
-    EXPECT_TRUE(begun.call(query(), 5s));
+    EXPECT_TRUE(begun.call(saying("open"), 5s));
     return begun;
   }
   actor_ref<session> new_session(const std::string& node) {
@@ -164,7 +165,7 @@ TEST_F(watches_in_a_cluster, tell_the_reason_once_wherever_the_two_actors_live) 
 TEST_F(watches_in_a_cluster, follow_the_sends_of_their_node_and_precede_its_next) {
   const actor_ref<room> watcher = new_room("n1");
   for (const char* name : {"a", "b", "c", "d", "e", "f"}) {
-    room_at(name).send(query());
+    room_at(name).send(saying("open"));
     EXPECT_FALSE(room_at(name).monitor(watcher));
     room_at(name).send(saying("erase"));
   }
@@ -259,7 +260,7 @@ TEST_F(watches_in_a_cluster, notice_an_end_during_a_partition_although_the_key_h
   world_.inject("loss", "target: '*/link/*', share: 100%, from: 1s, lasts: 3500ms");
   world_.at(1100ms, [&] {
     room_at(name, "n2").send(saying("erase"));
-    room_at(name, "n2").send(query());
+    room_at(name, "n2").send(saying("open"));
   });
   play(30s, [&] { EXPECT_EQ(seen_, events{"finished"}); });
 }
@@ -301,7 +302,7 @@ TEST_F(watches_in_a_cluster, give_a_new_key_a_minute_for_its_first_message) {
   const actor_ref<room> used = rooms.new_key();
   EXPECT_FALSE(used.monitor(watcher) || rooms.new_key().monitor(watcher));
   wait(59s);
-  used.send(query());
+  used.send(saying("open"));
   wait(900ms);
   EXPECT_EQ(seen_, events());
   wait(200ms);

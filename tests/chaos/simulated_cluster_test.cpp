@@ -36,10 +36,10 @@ struct notebook {
     if (order == "remind" || order == "remind and fail") key.set_timer("bell", 10s, phrase{"!"});
     if (order == "nag") key.set_timer("nag", 1s, phrase{"remind and fail"});
     if (order == "forget") key.cancel_timer("bell");
-    if (order.size() == 1 || order == "peek") notes += order;
+    if (order.size() == 1) notes += order;
     if (order == "peek" || order == "z") co_await context.sleep(1s);
     if (order == "remind and fail") co_return error{errc::bad_input, "no"};
-    co_return phrase{notes};
+    co_return phrase{order == "peek" ? notes + order : notes};
   }
   [[nodiscard]] phrase save() const { return {notes}; }
   void restore(const phrase& saved) { notes = saved.text; }
@@ -217,9 +217,9 @@ TEST_P(a_simulated_key, moves_while_local_calls_wait_for_it) {
   EXPECT_EQ(cluster_.handle("n2").view().keys, 0U);
 }
 
-TEST_P(a_simulated_key, repeats_its_response_to_an_idempotency_key_if_it_is_stored) {
+TEST_P(a_simulated_key, repeats_its_response_to_an_idempotency_key) {
   for (int round = 0; round < 2; ++round) begin("a", {.idempotency_key = "order-1"});
-  EXPECT_EQ(ended_.at(1), GetParam() == key_recovery::store ? "a" : "aa");
+  EXPECT_EQ(ended_.at(1), "a");
 }
 
 struct ledger {

@@ -196,6 +196,7 @@ void key_commits::accept(const key_ptr& key, const request_ptr& request, wire::R
   }
   if (!event_name.empty())
     context.log.warn(event_name, {{"service", keys_.service()}, {"reason", problem.text}});
+  if (state.output) key->next.outputs.push_back(std::move(state.output));
   if (is_read) return add(*key, need::fence, request, std::move(reply));
   const bool must_write =
       has_caller(*request, problem, context.now) ? !reply.not_run() : claim.outbox.has_changes();
@@ -287,10 +288,17 @@ void key_commits::fail(const key_ptr& key, key_commit& failed, const error& prob
                        const char* fence_text) {
   const bool is_fenced = problem.code == errc::fenced;
   const wire::Reply reply = is_fenced ? uncommitted(fence_text) : unconfirmed_by_store(problem);
+  if (is_fenced || failed.work != need::write) failed.outputs.clear();  // Nothing has changed.
   if (is_fenced || failed.work == need::write) keys_.drop(key, reply.error_text());
   if (is_fenced) keys_.work().review_later(key->name);
   for (auto& waiting : failed.replies) waiting.second = reply;
   answer_all(*key, failed);
+}
+
+void key_commits::confirm(const key_ptr& key, const std::shared_ptr<key_commit>& ended) {
+  if (!keys_.limits().pipelined_commits && ended->outputs.empty()) return answer_all(*key, *ended);
+  key->memory->confirm(key->claim->committed_version, ended->outputs,
+                       keys_.then_advance(key, [key, ended] { answer_all(*key, *ended); }));
 }
 
 // While no other node has claimed the key, the state that was read is the latest.
@@ -299,7 +307,8 @@ void key_commits::check_fence(const key_ptr& key) {
                      const result<store_response>& response) mutable {
     key->running = need::nothing;
     if (!response) return fail(key, checked, response.error(), new_generation_text);
-    if (response->fencing == key->claim->fencing) return answer_all(*key, checked);
+    if (response->fencing == key->claim->fencing)
+      return confirm(key, std::make_shared<key_commit>(std::move(checked)));
     fail(key, checked, {errc::fenced, {}}, claimed_elsewhere);
   };
   key->running = need::fence;
@@ -351,9 +360,7 @@ void key_commits::write(const key_ptr& key) {
     if (key->claim->requests.confirm()) sweep_archive(key->name);
     key->claim->trusted_until = start + claim_trust_time;
     keys_.work().review(*key);
-    if (!keys_.limits().pipelined_commits) return answer_all(*key, *ended);
-    key->memory->confirm(version,
-                         keys_.then_advance(key, [key, ended] { answer_all(*key, *ended); }));
+    confirm(key, ended);
   };
   key->running = need::write;
   context.store.execute(std::move(request), keys_.then_advance(key, std::move(written)));

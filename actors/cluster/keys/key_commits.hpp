@@ -58,6 +58,8 @@ class key_commits {
                    bool erases) const;
   void read_rows(const key_ptr& key, stored_key::row_read wanted);
   [[nodiscard]] bool begin_refill(const key_ptr& key);
+  /// Lets out the effects of its requests, and then their replies.
+  void confirm(const key_ptr& key, const std::shared_ptr<key_commit>& ended);
   void check_fence(const key_ptr& key);
   void sweep_archive(const std::string& name);
   void write(const key_ptr& key);

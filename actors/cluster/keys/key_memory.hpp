@@ -43,6 +43,8 @@ struct key_turn {
 };
 using turn_callback = std::function<void(wire::Reply&&, key_turn&&)>;
 
+using turn_outputs = std::vector<std::shared_ptr<detail::turn_output>>;
+
 /// A stored key in the memory of this node, for one claim. Its end fails the output that no `confirm` has let out.
 /// Only `confirm` may call back before it returns.
 class loaded_key : public interface {
@@ -58,8 +60,10 @@ class loaded_key : public interface {
   virtual void release() = 0;
   /// The key is lost from now on, and its messages end. Its destructor does the same.
   virtual void clear() = 0;
-  /// The store has this version. What handlers have sent on it leaves before `done` is called.
-  virtual void confirm(std::uint64_t version, std::function<void()> done) = 0;
+  /// The store has this version, and the changes of the requests with these outputs. What waits for that leaves before `done`
+  /// is called. An output that ends without this call never leaves.
+  virtual void confirm(std::uint64_t version, const turn_outputs& outputs,
+                       std::function<void()> done) = 0;
 };
 
 struct key_load {

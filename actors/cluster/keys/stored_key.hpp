@@ -36,6 +36,7 @@ struct key_commit {
 
   need work = need::nothing;  // `fence` only reads whether the claim is still the latest.
   std::vector<std::pair<request_ptr, wire::Reply>> replies = {};
+  turn_outputs outputs = {};
   bool has_refilled = false;  // the outbox
 };
 

@@ -186,8 +186,9 @@ void stored_keys::drop(key_ptr key, const std::string& reason) {
   by_use_.erase(key->position);
   by_name_.erase(key->name);
   kept_bytes_ -= key->counted_bytes;
+  key->next.outputs.clear();
   if (key->memory) key->memory->clear();
-  if (key->running != key_commit::need::write) key->memory.reset();
+  if (key->running == key_commit::need::nothing) key->memory.reset();
   key->arrivals.splice(key->arrivals.begin(), key->repetitions);
   commits_.abandon(*key, reason);
   if (const request_ptr timer = std::exchange(key->ringing, nullptr))
@@ -282,7 +283,8 @@ void stored_keys::answer(stored_key& key, const request_ptr& request, wire::Repl
 
 // Between two turns a key that belongs elsewhere stays held, so that the rest of its mailbox goes back.
 void stored_keys::advance(const key_ptr& key) {
-  if (key->reached == stored_key::stage::ended && !key->has_write()) key->memory.reset();
+  if (key->reached == stored_key::stage::ended && key->running == key_commit::need::nothing)
+    key->memory.reset();
   admit_arrivals(key);
   if (key->reached == stored_key::stage::unclaimed) return drop(key);
   if (key->is_serving()) commits_.begin(key);

@@ -74,7 +74,7 @@ class arrived_call final : public detail::remote_request,
   }
 
  private:
-  detail::delivery submit(detail::key_cell& cell, detail::outgoing_request& request,
+  detail::delivery submit(detail::entity_cell& cell, detail::outgoing_request& request,
                           error& problem) {
     request.content = detail::enclose<detail::remote_request>(content_, shared_from_this());
     detail::key_callback respond = std::bind_front(&arrived_call::end, shared_from_this());
@@ -85,7 +85,7 @@ class arrived_call final : public detail::remote_request,
   }
 
   // Its mailbox keeps its order, and counts its failure.
-  detail::delivery post_notice(detail::key_cell& cell, const detail::outgoing_request& request,
+  detail::delivery post_notice(detail::entity_cell& cell, const detail::outgoing_request& request,
                                error& problem) {
     detail::owned_message message =
         detail::make_message(detail::message_kind::notice, {request.id, request.trace}, attributes_,

@@ -4,7 +4,7 @@
 #include "runtime/cluster/recycled.hpp"
 
 namespace troupe::detail {
-struct key_cell;
+class entity_cell;
 struct keyed_request;
 class key_committer;
 }  // namespace troupe::detail
@@ -18,7 +18,7 @@ struct stored_call : interface {
   virtual void finish(wire::Reply&& reply) = 0;
 
   std::shared_ptr<const arriving_call> arrived;
-  std::shared_ptr<detail::key_cell> cell;
+  std::shared_ptr<detail::entity_cell> cell;
   std::shared_ptr<const detail::key_committer> committer;
   std::optional<key_state> turn;  // if it holds the key
 };

@@ -57,7 +57,7 @@ error add_notices(wire::Watch& record, const detail::codec& type, const detail::
 class watcher_on_node final : public local_watcher {
  public:
   /// For a key.
-  explicit watcher_on_node(std::weak_ptr<detail::key_cell> stand_in)
+  explicit watcher_on_node(std::weak_ptr<detail::entity_cell> stand_in)
       : stand_in_(std::move(stand_in)) {}
   /// For a service.
   watcher_on_node(shared_client watcher, detail::any_value notice)
@@ -80,7 +80,7 @@ class watcher_on_node final : public local_watcher {
     detail::run_off_links([down, under_way = std::move(under_way),
                            stand_in = std::exchange(stand_in_, {}), watcher = std::move(watcher_),
                            notice = std::move(notice_)] {
-      if (const std::shared_ptr<detail::key_cell> cell = stand_in.lock())
+      if (const std::shared_ptr<detail::entity_cell> cell = stand_in.lock())
         return detail::end_stand_in(*cell, detail::key_end::by(down.reason, down.problem));
       if (!watcher) return;
       detail::any_result content = notice_for(notice, down);
@@ -93,7 +93,7 @@ class watcher_on_node final : public local_watcher {
     });
   }
 
-  std::weak_ptr<detail::key_cell> stand_in_;
+  std::weak_ptr<detail::entity_cell> stand_in_;
   shared_client watcher_;
   detail::any_value notice_;
 };
@@ -110,7 +110,7 @@ void set_watcher(wire::Watch& record, const shared_client& watcher) {
 }
 
 // Nobody else would end a new key that never gets a message.
-void await_first_message(detail::key_cell& cell) {
+void await_first_message(detail::entity_cell& cell) {
   detail::local_keys& keys = cell.keys();
   const time_point due = keys.now() + std::chrono::minutes(1);
   detail::key_effects effects;
@@ -150,7 +150,7 @@ class hub_access final : public detail::actor_network {
         address.key));
   }
 
-  [[nodiscard]] std::optional<error> watch(detail::key_cell& watched, const shared_client& watcher,
+  [[nodiscard]] std::optional<error> watch(detail::entity_cell& watched, const shared_client& watcher,
                                            const detail::any_value& notice) const override {
     const shared_hub hub = hub_for(watched, watcher);
     if (!hub) return std::nullopt;
@@ -163,20 +163,20 @@ class hub_access final : public detail::actor_network {
     return start_watch(hub, std::move(record), watcher, notice);
   }
 
-  void unwatch(const detail::key_cell& watched, const shared_client& watcher) const override {
+  void unwatch(const detail::entity_cell& watched, const shared_client& watcher) const override {
     if (const shared_hub hub = hub_for(watched, watcher))
       cancel_watch(hub, record_of(watched), watcher);
   }
 
  private:
   // Only the services of `add_spawned` are offered.
-  [[nodiscard]] shared_hub hub_for(const detail::key_cell& watched,
+  [[nodiscard]] shared_hub hub_for(const detail::entity_cell& watched,
                                    const shared_client& watcher) const {
     const bool may_outlast_node =
         !watched.keys().setup().runners.make && as_portable(present_client(watcher)) != nullptr;
     return may_outlast_node ? hub_.lock() : nullptr;
   }
-  [[nodiscard]] wire::Watch record_of(const detail::key_cell& watched) const {
+  [[nodiscard]] wire::Watch record_of(const detail::entity_cell& watched) const {
     wire::Watch record;
     record.set_service(watched.keys().name());
     record.set_member(member_);
@@ -202,7 +202,7 @@ error start_watch(const shared_hub& hub, wire::Watch record, const shared_client
   if (const cluster_client* const portable = as_portable(present)) {
     if (error problem = add_notices(added.record, portable->called().codecs.request, notice))
       return problem;
-  } else if (const std::shared_ptr<detail::key_cell> cell = present->key_in_memory()) {
+  } else if (const std::shared_ptr<detail::entity_cell> cell = present->key_in_memory()) {
     const auto stand_in =
         detail::watch_stand_in(*cell, added.record.service(), added.record.watched().key(), notice);
     if (!stand_in) return stand_in.error();
@@ -227,13 +227,13 @@ void cancel_watch(const shared_hub& hub, wire::Watch record, const shared_client
 }
 
 // For a key of the cluster, `node_gone` may be a move. A review finds out.
-std::uint64_t mark_life(const shared_hub& hub, detail::key_cell& cell, std::uint64_t new_life) {
+std::uint64_t mark_life(const shared_hub& hub, detail::entity_cell& cell, std::uint64_t new_life) {
   if (const detail::life_mark* const known = detail::key_watches::mark_of(cell)) return known->life;
   if (new_life == 0) return 0;
   if (!cell.is_alive && !cell.is_busy()) await_first_message(cell);
   detail::life_mark& mark = detail::key_watches::add_mark(cell);
   mark.life = new_life;
-  mark.report_end = [weak = std::weak_ptr(hub)](const detail::key_cell& actor, std::uint64_t life,
+  mark.report_end = [weak = std::weak_ptr(hub)](const detail::entity_cell& actor, std::uint64_t life,
                                                 const detail::key_end& end) {
     const shared_hub alive = weak.lock();
     if (!alive || (!actor.is_spawned && end.reason == end_reason::node_gone)) return;

@@ -17,7 +17,7 @@ void cancel_watch(const shared_hub& hub, wire::Watch record,
                   const std::shared_ptr<detail::service_client>& watcher);
 
 /// Needs the lock of the cell. Returns its `Life`. Without one, it gets `new_life` unless that is 0.
-std::uint64_t mark_life(const shared_hub& hub, detail::key_cell& cell, std::uint64_t new_life);
+std::uint64_t mark_life(const shared_hub& hub, detail::entity_cell& cell, std::uint64_t new_life);
 [[nodiscard]] std::uint64_t random_life(const cluster_hub& hub);
 void set_end(wire::Life& life, const detail::key_end& end);
 

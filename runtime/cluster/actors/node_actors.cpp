@@ -38,7 +38,7 @@ wire::Life node_actors::find_life(const std::string& service, const wire::Life& 
   if (local == nullptr || !local->actors()) return answer;
   detail::key_directory& directory = local->actors()->directory();
   const bool may_begin = question.may_begin() && new_life != 0 && local->keys;
-  const std::shared_ptr<detail::key_cell> cell =
+  const std::shared_ptr<detail::entity_cell> cell =
       may_begin ? directory.find_or_add(std::string(question.key()))
                 : directory.find(question.key());
   if (!cell) return answer;

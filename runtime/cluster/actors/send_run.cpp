@@ -102,7 +102,7 @@ class send_run final : public std::enable_shared_from_this<send_run> {
 
   const std::shared_ptr<const local_service> service_;
   const send_series series_;
-  const std::shared_ptr<detail::key_cell> cell_ =
+  const std::shared_ptr<detail::entity_cell> cell_ =
       service_->actors()
           ? service_->actors()->directory().find_or_add(std::string(series_.sends->call.key()))
           : nullptr;

@@ -41,13 +41,13 @@ void clustered_keys::report(const std::string& key, const error& problem) {
   news.last_error = problem.code;
 }
 
-void clustered_keys::report_wait(const detail::key_cell& cell,
+void clustered_keys::report_wait(const detail::entity_cell& cell,
                                  const detail::keyed_request& waiter) {
   if (const auto held = key_hold_of(waiter)) report_wait(cell, *held);
 }
 
 // The last call that closes a cycle finds a key that awaits another.
-void clustered_keys::report_wait(const detail::key_cell& cell, const wire::KeyHold& waiter) {
+void clustered_keys::report_wait(const detail::entity_cell& cell, const wire::KeyHold& waiter) {
   {
     const std::lock_guard hold(cell.lock);
     if (cell.holder == nullptr || cell.holder->open_key_calls == 0) return;
@@ -96,7 +96,7 @@ void clustered_keys::note_end(const std::string& key, std::uint64_t version) {
   admission_.note_end(key, version);
 }
 
-bool clustered_keys::admit(const detail::key_cell& cell, bool may_begin) {
+bool clustered_keys::admit(const detail::entity_cell& cell, bool may_begin) {
   const std::lock_guard hold(lock_);
   if (admission_.admit(cell.name, cell.has_bytes(), may_begin)) return true;
   if (admission_.has_wanted()) wake();

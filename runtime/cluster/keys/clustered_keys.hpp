@@ -22,8 +22,8 @@ class clustered_keys final : public detail::key_cluster {
   [[nodiscard]] error check(const key_state& changed, bool is_stored) override;
   void note_failed_attempt(const std::string& key) override;
   void report(const std::string& key, const error& problem) override;
-  void report_wait(const detail::key_cell& cell, const detail::keyed_request& waiter) override;
-  void report_wait(const detail::key_cell& cell, const wire::KeyHold& waiter);
+  void report_wait(const detail::entity_cell& cell, const detail::keyed_request& waiter) override;
+  void report_wait(const detail::entity_cell& cell, const wire::KeyHold& waiter);
   [[nodiscard]] bool is_own(std::string_view key) const override;
   [[nodiscard]] detail::any_result decode_timer(const std::string& bytes) const override;
   [[nodiscard]] duration time_of_timer(duration service_deadline) const override;
@@ -32,7 +32,7 @@ class clustered_keys final : public detail::key_cluster {
   void note_end(const std::string& key, std::uint64_t version) override;
 
   /// The rule of the `key_gate`.
-  [[nodiscard]] bool admit(const detail::key_cell& cell, bool may_begin);
+  [[nodiscard]] bool admit(const detail::entity_cell& cell, bool may_begin);
   void set_rules(key_admission::rules next);
   void with_admission(const std::function<void(key_admission&)>& use);
   [[nodiscard]] std::map<std::string, key_news> take_news();

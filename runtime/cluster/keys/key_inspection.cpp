@@ -31,7 +31,7 @@ void add_stored_work(const std::string& lease, const wire::KeyTimers& stored, ti
   }
 }
 
-void add_timers_in_memory(const std::string& owner, const detail::key_cell& key, time_point now,
+void add_timers_in_memory(const std::string& owner, const detail::entity_cell& key, time_point now,
                           detail::background_work& found) {
   if (!key.has_timers() || key.is_stored()) return;
   for (const auto& [name, timer] : key.extras->timers) {
@@ -69,7 +69,7 @@ result<detail::background_work> inspect_keys(const cluster_hub& hub) {
   for (const auto& named : desired->services) {
     if (!named.second->keys) continue;
     named.second->keys->inspect(
-        [&](const detail::key_cell& key) { add_timers_in_memory(named.first, key, now, found); });
+        [&](const detail::entity_cell& key) { add_timers_in_memory(named.first, key, now, found); });
   }
   const auto rows = hub.store.query(R"(SELECT lease, value FROM troupe_values
       WHERE key = 'timers' AND lease LIKE '%:%' AND length(value) > 0)",

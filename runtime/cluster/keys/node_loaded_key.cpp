@@ -8,7 +8,7 @@
 namespace troupe::cluster {
 namespace {
 
-using detail::key_cell;
+using detail::entity_cell;
 using detail::key_effects;
 
 /// Passes the timers of one key to the cluster's actor.
@@ -73,7 +73,7 @@ class posting_call final : public stored_call,
   std::atomic<bool> is_released_ = false;
 };
 
-void exchange_record(key_cell& cell, key_record& record) noexcept {
+void exchange_record(entity_cell& cell, key_record& record) noexcept {
   cell.worker.swap(record.worker);
   cell.extras->bytes.swap(record.bytes);
   cell.extras->timers.swap(record.timers);
@@ -86,11 +86,10 @@ class node_loaded_key final : public loaded_key {
       : home_(std::move(home)),
         cell_(home_->service->all_keys->directory().find_or_add(std::string(key))),
         committer_(std::make_shared<posting_committer>(home_->actor, stored)) {
-    if (home_->service->limits.pipelined_commits)
-      committer_->gate = std::make_shared<detail::output_gate>();
+    committer_->is_pipelined = home_->service->limits.pipelined_commits;
     run_in_turn(std::move(stored.done),
                 [committer = committer_,
-                 record = std::make_shared<key_record>(std::move(stored.record))](key_cell& cell) {
+                 record = std::make_shared<key_record>(std::move(stored.record))](entity_cell& cell) {
                   if (committer->has_ended || !detail::begin_stored_key(cell, committer))
                     return false;
                   exchange_record(cell, *record);
@@ -100,8 +99,7 @@ class node_loaded_key final : public loaded_key {
   // NOLINTNEXTLINE(bugprone-exception-escape): only if the memory is used up
   ~node_loaded_key() override {
     node_loaded_key::clear();
-    if (const auto& gate = committer_->gate; gate && gate->close())
-      home_->service->arrivals->run([gate] { gate->drain(); });
+    if (committer_->gate.close()) home_->service->arrivals->run([gate = gate()] { gate->drain(); });
   }
   node_loaded_key(const node_loaded_key&) = delete;
   node_loaded_key& operator=(const node_loaded_key&) = delete;
@@ -117,7 +115,7 @@ class node_loaded_key final : public loaded_key {
   [[nodiscard]] bool ring() override { return detail::ring_stored_key(cell_, *committer_); }
 
   void hold(std::function<void(bool)> done) override {
-    run_in_turn(std::move(done), [committer = committer_](key_cell& cell) {
+    run_in_turn(std::move(done), [committer = committer_](entity_cell& cell) {
       if (!detail::is_stored_by(cell, committer.get())) return false;
       cell.phase = detail::key_phase::committing;
       cell.used = cell.keys().now();
@@ -141,26 +139,32 @@ class node_loaded_key final : public loaded_key {
     if (!committer_->has_ended.exchange(true)) detail::clear_stored_key(cell_, *committer_);
   }
 
-  void confirm(std::uint64_t version, std::function<void()> done) override {
-    const std::shared_ptr<detail::output_gate>& gate = committer_->gate;
-    if (!gate || !gate->confirm(version)) return done();
-    home_->service->arrivals->run([gate, actor = home_->actor, done = std::move(done)]() mutable {
+  void confirm(std::uint64_t version, const turn_outputs& outputs,
+               std::function<void()> done) override {
+    for (const std::shared_ptr<detail::turn_output>& each : outputs) each->confirm();
+    if (!committer_->gate.confirm(version)) return done();
+    home_->service->arrivals->run([gate = gate(), actor = home_->actor,
+                                   done = std::move(done)]() mutable {
       gate->drain();
       post_to(actor, {[done = std::move(done)](cluster_state&) { done(); }});
     });
   }
 
  private:
-  void run_in_turn(std::function<void(bool)> done, std::function<bool(key_cell&)> command) const {
+  [[nodiscard]] std::shared_ptr<detail::output_gate> gate() const {
+    return {committer_, &committer_->gate};
+  }
+
+  void run_in_turn(std::function<void(bool)> done, std::function<bool(entity_cell&)> command) const {
     detail::push_command(
         cell_,
         {[command = std::move(command),
           outcome = std::make_shared<command_outcome>(home_->actor, std::move(done))](
-             key_cell& cell, key_effects& /*effects*/) { outcome->has_run = command(cell); }});
+             entity_cell& cell, key_effects& /*effects*/) { outcome->has_run = command(cell); }});
   }
 
   const std::shared_ptr<stored_key_home> home_;
-  const std::shared_ptr<key_cell> cell_;
+  const std::shared_ptr<entity_cell> cell_;
   const std::shared_ptr<posting_committer> committer_;
 };
 

@@ -9,15 +9,17 @@
 namespace troupe::cluster {
 namespace {
 
-using detail::key_cell;
+using detail::entity_cell;
 using detail::key_effects;
 using detail::key_request;
 
-void replace_state(key_cell& cell, const key_record& record, key_effects& effects,
+void replace_state(entity_cell& cell, const key_record& record, key_effects& effects,
                    const std::shared_ptr<const cluster_hub>& hub) {
   cell.keys().lifecycle().begin(cell);
   effects.worker = std::move(cell.worker);
   cell.extras->version = record.version;
+  cell.extras->next_start = start_reason::moved;
+  if (cell.keys().setup().worker().has_start_hook) cell.keys().turns().push_start(cell, 0);
   cell.open_gate = 0;  // The key may be doubtful now.
   cell.is_new = false;
   cell.used = cell.keys().now();
@@ -25,7 +27,7 @@ void replace_state(key_cell& cell, const key_record& record, key_effects& effect
     detail::key_watches::mark_of(cell)->life = record.life;
 }
 
-void apply_editor(const key_editor& edit, key_cell& cell, key_effects& effects,
+void apply_editor(const key_editor& edit, entity_cell& cell, key_effects& effects,
                   const std::shared_ptr<const cluster_hub>& hub) {
   if (key_record none; cell.is_stored()) return void(edit(none));
   const detail::life_mark* const mark = detail::key_watches::mark_of(cell);
@@ -66,7 +68,7 @@ class node_memory final : public key_memory {
     detail::run_in_turn(*keys_, key,
                         {[edit = std::move(edit), hub = hub_, deadline,
                           outcome = std::make_shared<command_outcome>(actor_, std::move(done))](
-                             key_cell& cell, key_effects& effects) {
+                             entity_cell& cell, key_effects& effects) {
                           if (cell.keys().now() >= deadline) return;
                           apply_editor(edit, cell, effects, hub);
                           outcome->has_run = true;
@@ -74,7 +76,7 @@ class node_memory final : public key_memory {
   }
   bool edit_now(const std::string& key, const key_editor& edit) override {
     const detail::key_command command{
-        [&](key_cell& cell, key_effects& effects) { apply_editor(edit, cell, effects, hub_); }};
+        [&](entity_cell& cell, key_effects& effects) { apply_editor(edit, cell, effects, hub_); }};
     if (detail::run_if_idle(*keys_, key, command)) return true;
     if (keys_->now() < hub_->desired.get()->move_deadline) return false;
     detail::free_for_move(*keys_, key);
@@ -96,19 +98,19 @@ class node_memory final : public key_memory {
   void clear(const std::string& key) override { detail::clear_key(*keys_, key); }
   [[nodiscard]] bool exists(const std::string& key) override {
     bool is_found = false;
-    detail::inspect_key(*keys_, key, [&](const key_cell& cell) { is_found = !cell.is_stored(); });
+    detail::inspect_key(*keys_, key, [&](const entity_cell& cell) { is_found = !cell.is_stored(); });
     return is_found;
   }
   [[nodiscard]] std::optional<std::uint64_t> version_of(const std::string& key) override {
     std::optional<std::uint64_t> version;
-    detail::inspect_key(*keys_, key, [&](const key_cell& cell) {
+    detail::inspect_key(*keys_, key, [&](const entity_cell& cell) {
       if (cell.has_bytes() && !cell.is_stored()) version = cell.extras->version;
     });
     return version;
   }
   [[nodiscard]] detail::key_timers timers_of(const std::string& key) override {
     detail::key_timers timers;
-    detail::inspect_key(*keys_, key, [&](const key_cell& cell) {
+    detail::inspect_key(*keys_, key, [&](const entity_cell& cell) {
       if (cell.has_timers() && !cell.is_stored()) timers = cell.extras->timers;
     });
     return timers;
@@ -116,7 +118,7 @@ class node_memory final : public key_memory {
   [[nodiscard]] std::size_t size() override { return keys_->lifecycle().alive(); }
 
   void for_each(key_slice slice, const key_visitor& visit) override {
-    keys_->directory().for_each(slice.index, slice.count, [&](const key_cell& cell) {
+    keys_->directory().for_each(slice.index, slice.count, [&](const entity_cell& cell) {
       const std::lock_guard hold(cell.lock);
       if (!cell.exists()) return;
       visit({.name = cell.name,
@@ -174,7 +176,7 @@ class node_memory final : public key_memory {
     const auto add = [&](key_request& call) {
       if (call.awaiting || remote_waiter_of(call) != nullptr) calls.push_back(call.self);
     };
-    detail::inspect_key(*keys_, key, [&](const key_cell& cell) {
+    detail::inspect_key(*keys_, key, [&](const entity_cell& cell) {
       if (cell.holder == nullptr) return;
       hold = cell.holder->hold;
       if (cell.holder->is_call()) add(*cell.holder);

@@ -10,6 +10,7 @@
 #include "runtime/cluster/topics/stored_topic.hpp"
 #include "runtime/cluster/topics/topic_publisher.hpp"
 #include "runtime/cluster/topics/topic_subscription.hpp"
+#include "runtime/service/calls/held_output.hpp"
 #include "runtime/service/supervised_group.hpp"
 
 namespace troupe {
@@ -149,7 +150,6 @@ error any_topic::publish_encoded(std::string event) const {
   std::shared_ptr<const void> held = parts->hold_events();
   const bool is_nested = detail::call_of_thread != nullptr && detail::call_of_thread->ids.request;
   if (!is_nested && parts->is_stopping()) return {errc::stopping, "the node is stopping"};
-  parts->count_published();
   auto done = [parts, held = std::move(held)](const error& problem) mutable {
     held.reset();
     if (!problem) return;
@@ -157,7 +157,15 @@ error any_topic::publish_encoded(std::string event) const {
     parts->count_dropped(is_full ? cluster::topic_drop::full : cluster::topic_drop::unconfirmed, 1,
                          parts->path_of("publisher"), problem.text);
   };
-  parts->call(services_->publisher, *std::move(request), std::chrono::minutes(1), std::move(done));
+  auto publish = [parts, publisher = services_->publisher, request = *std::move(request),
+                  done = std::move(done)](const error* problem) mutable {
+    if (problem == &detail::undone_request()) return;
+    parts->count_published();
+    if (problem != nullptr) return done(*problem);
+    parts->call(publisher, std::move(request), std::chrono::minutes(1), std::move(done));
+  };
+  if (detail::is_output_held()) return detail::hold_output(std::move(publish));
+  publish(nullptr);
   return {};
 }
 

@@ -25,13 +25,25 @@ enum class end_reason : std::uint8_t {
 
 [[nodiscard]] std::string_view to_string(end_reason reason) noexcept;
 
+/// Why an actor has a new object.
+enum class start_reason : std::uint8_t {
+  created,   // The actor had no state.
+  loaded,    // Its state has come from the store.
+  moved,     // Its state has come from another node.
+  restarted  // Its previous object on this node has failed, or was of another version.
+};
+
+[[nodiscard]] std::string_view to_string(start_reason reason) noexcept;
+
 /// A class with `requests` has a start hook if it has this operator, which is not among its `requests`:
 ///
-///   void operator()(const troupe::actor_start&, troupe::call_context&);
+///   troupe::task<void> operator()(const troupe::actor_start&, troupe::call_context&);
 ///
-/// It runs before the first message, and after each restart. An exception is a failure of the actor.
+/// It runs for each new object of the actor, and the messages wait for it. An exception is a failure of the actor, and so is
+/// an error if it returns `task<success>`. Without `save`, it may return `void` instead.
 struct actor_start {
-  std::uint64_t restarts = 0;
+  std::uint64_t restarts = 0;  // by its `failure_policy`
+  start_reason reason = start_reason::created;
 };
 
 /// Likewise for the end hook. It runs once for each object that has started: after its children have ended, and before it is

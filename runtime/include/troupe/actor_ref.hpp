@@ -51,8 +51,8 @@ template <class Response, class Responses>
 }
 
 template <class Response, class Responses>
-[[nodiscard]] result<Response> typed_and_chosen(any_result&& response) {
-  return chosen<Response>(typed<Responses>(std::move(response)));
+[[nodiscard]] result<Response> awaited_and_chosen(suspension::state& wait) {
+  return chosen<Response>(awaited<Responses>(wait));
 }
 
 /// A notice for `service_client::watch_key` that is made when its actor has ended.
@@ -81,7 +81,7 @@ template <class Worker, class... Argument>
       std::terminate();
     }
   };
-  return std::make_shared<typed_keyed_worker<Worker, false>>(make, std::string());
+  return make_transient<typed_keyed_worker<Worker, false>>(make, std::string());
 }
 
 template <class First = void, class... Rest>
@@ -116,7 +116,9 @@ class actor_ref {
   }
   template <class Message>
   [[nodiscard]] error send_when_ready(Message&& message, time_limit max_time) const {
-    return detail::post_when_ready(plan(std::forward<Message>(message)), max_time.value);
+    auto request = detail::request_for<Worker>(std::forward<Message>(message));
+    return detail::post_when_ready({client_, detail::to_message(std::move(request)), attributes_},
+                                   max_time.value);
   }
   template <class Message>
   task<success> send_when_ready(Message&& message) const {
@@ -129,7 +131,7 @@ class actor_ref {
   auto call(Message&& message) const {
     using responses = typename detail::handler_of<Worker>::response;
     return detail::call_task<response<Message>,
-                             &detail::typed_and_chosen<response<Message>, responses>>(
+                             &detail::awaited_and_chosen<response<Message>, responses>>(
         plan(std::forward<Message>(message)));
   }
   /// Blocks. `limit` is a time or a `call_context`.
@@ -384,6 +386,11 @@ class actor_timers {
   template <class Message>
   void set_timer(const std::string& name, time_limit delay, Message&& message) const {
     add(name, delay, std::forward<Message>(message), false);
+  }
+  /// For a time of `call_context::wall_time`.
+  template <class Message>
+  void set_timer(const std::string& name, wall_time_point due, Message&& message) const {
+    add(name, key_.time_until(due), std::forward<Message>(message), false);
   }
   /// It rings after each period, until it is cancelled or replaced. Periods that the actor has missed are left out.
   /// Throws std::invalid_argument unless `period` is above 0.

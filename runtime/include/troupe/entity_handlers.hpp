@@ -29,8 +29,16 @@ class handler_turn : public interface {
   error failure;                  // after `failed`
   // The coroutine after `suspended`. It has not begun.
   owned_frame frame;
-  any_result (*take_result)(task_frame& ended) = nullptr;
+  // Without `has_reader`, the value of a success is null.
+  any_result (*take_result)(task_frame& ended, bool has_reader) = nullptr;
 };
+
+template <class Task, class Response>
+[[nodiscard]] any_result result_of_task(task_frame& ended, bool has_reader) {
+  auto returned = Task::take(ended);
+  if (returned && !has_reader) return any_value();
+  return as_response<Response>(std::move(returned));
+}
 
 /// Calls the operator with the signature `Handler`. Its value becomes a `Response`, see `as_response`.
 template <class Handler, class Response, class Worker>
@@ -52,9 +60,7 @@ handler_turn::outcome run_in_turn(Worker& worker, const typename Handler::argume
   if constexpr (Handler::is_coroutine) {
     turn.open();
     turn.frame = std::move(call().frame());
-    turn.take_result = [](task_frame& ended) {
-      return as_response<Response>(Handler::return_type::take(ended));
-    };
+    turn.take_result = &result_of_task<typename Handler::return_type, Response>;
     return handler_turn::outcome::suspended;
   } else if constexpr (Handler::responds_later && std::is_same_v<Response, value>) {
     call(reply<value>(turn.open_reply()));

@@ -46,6 +46,8 @@ struct key_send {
   bool is_cancellation = false;
 };
 
+struct turn_output;
+
 /// What one key of a keyed service has between two requests.
 struct key_state {
   std::optional<std::string> bytes = {};  // `nullopt` for a new key, and without `save`
@@ -55,6 +57,7 @@ struct key_state {
   std::vector<key_send> sends = {};  // in a response
   bool is_unchanged = false;   // in a response: the worker saves what it did before the request
   bool was_only_read = false;  // in a response: its handler is `const`
+  std::shared_ptr<turn_output> output = {};  // in a response: what takes effect with the state
 };
 
 }  // namespace troupe::detail

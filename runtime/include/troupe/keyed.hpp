@@ -49,15 +49,17 @@ struct keyed_options {
   std::optional<std::uint32_t> max_sends_in_row = {};
   // A timer or send that keeps failing becomes a dead letter this long after it was due. By default it never does.
   std::optional<duration> give_up_after = {};
-  // Sends that wait for the keys in the memory of one node, at least 2; one key may have half of them. Further ones
-  // get `overloaded`. It is also the number of watches. The default is 250,000.
+  // Sends that wait for the keys in the memory of one node, at least 2. A key may have as many as are still free, so at most half.
+  // Further ones get `overloaded`. It is also the number of watches. The default is 250,000.
   std::optional<std::uint32_t> max_messages = {};
-  // The next request of a stored key runs while the last is being committed. Its response, and what it sends or calls
-  // through handles, wait for that commit. Leave it off if a handler has I/O of its own. It needs `recovery = store`.
+  // The next request of a stored key runs while the last is being committed. Its response and its awaited calls wait for
+  // that commit. Leave it off if a handler has I/O of its own. It needs `recovery = store`.
   std::optional<bool> pipelined_commits = {};
-  // The space in the store for the idempotency keys of one key, with their responses. Beyond it, requests with a new one get
-  // `overloaded` until older ones expire. It is at least 1, and needs `recovery = store`. The default is 16 GiB.
+  // The space for the idempotency keys of one key, with their responses. Beyond it, requests with a new one get `overloaded`
+  // until older ones expire. It is at least 1. With `recovery = store` it is in the store, and the default is 16 GiB.
   std::optional<std::uint64_t> max_remembered_bytes = {};
+  // Like `max_messages`, for the bytes of the large sends whose size is known: Protobuf messages, strings and containers.
+  std::uint64_t max_message_bytes = std::uint64_t{1} << 30U;
 };
 
 /// A worker that belongs to one key. Its state is what `save` returns:
@@ -68,9 +70,9 @@ struct keyed_options {
 ///     void restore(const shop::Cart& saved);
 ///   };
 ///
-/// The state is saved with each response. If the handler throws, returns an error or is late, the worker
-/// is destroyed, and the next one is restored from the state before that request. If the handler
-/// responds later, the callbacks of calls with its context end with its response or its deadline. No other
+/// The state is saved with each response. A request that fails leaves the state as it was, and what its handler has sent,
+/// spawned or watched does not take effect. After an exception or a late response, the next request gets a new worker. If the
+/// handler responds later, the callbacks of calls with its context end with its response or its deadline. No other
 /// callback may refer to the worker.
 template <class Worker>
 concept keyed_worker = detail::service_worker<Worker> && requires(Worker& worker) {
@@ -152,8 +154,9 @@ class any_keyed_worker : public interface {
   /// Whether `saved` may replace `stored` without the loss of a field.
   [[nodiscard]] virtual bool keeps_fields_of(const std::string& stored,
                                              const std::string& saved) = 0;
-  /// These run the hooks of its class, if it has them.
-  virtual void start(const actor_start& /*event*/, call_context& /*context*/) {}
+  /// These run the hooks of its class, if it has them. The event must outlive a start hook that suspends.
+  [[nodiscard]] virtual handler_turn::outcome start(const actor_start& event,
+                                                    handler_turn& turn) = 0;
   virtual void end(const actor_end& /*event*/, call_context& /*context*/) {}
 };
 
@@ -161,6 +164,7 @@ class any_keyed_worker : public interface {
 struct keyed_class {
   const std::type_info* type = nullptr;
   bool has_start_hook = false;
+  bool start_suspends = false;
   bool has_end_hook = false;
   bool takes_over = false;   // of some message
   bool may_suspend = false;  // likewise
@@ -188,11 +192,18 @@ template <class Worker, class Event>
 constexpr bool check_hook() {
   if constexpr (has_hook<Worker, Event>) {
     using hook = handler_for<Worker, Event>;
-    static_assert(hook::takes_context && !may_suspend<hook> &&
-                      std::is_void_v<typename hook::return_type> &&
+    constexpr bool is_start = std::is_same_v<Event, actor_start>;
+    static_assert(hook::takes_context && !hook::responds_later &&
+                      (std::is_void_v<typename hook::return_type> ||
+                       (is_start && hook::is_coroutine &&
+                        std::is_same_v<typename hook::outcome, success>)) &&
                       !Worker::requests::template has<Event>,
-                  "a hook is not among the `requests`, takes a call_context&, and returns void: "
-                  "for work that waits, let it send a message to this_actor");
+                  "a hook is not among the `requests`, takes a call_context&, and returns void; "
+                  "a start hook may return troupe::task<void>");
+    static_assert(!is_start || !keyed_worker<Worker> || hook::is_coroutine,
+                  "the start hook of a class with `save` runs for each new object, not once: let "
+                  "it return troupe::task<void>, and do what must happen once only if the `reason` "
+                  "of its event is troupe::start_reason::created (see docs/upgrading.md)");
   } else {
     static_assert(
         !requires { moving_overload_for<Event>::in(&Worker::operator()); } &&
@@ -200,6 +211,15 @@ constexpr bool check_hook() {
         "a hook takes its event as const&");
   }
   return has_hook<Worker, Event>;
+}
+
+template <class Worker>
+constexpr bool has_suspending_start() {
+  if constexpr (has_hook<Worker, actor_start>) {
+    return handler_for<Worker, actor_start>::is_coroutine;
+  } else {
+    return false;
+  }
 }
 
 template <class Worker>
@@ -211,6 +231,7 @@ template <class Worker>
   }
   return {.type = &typeid(Worker),
           .has_start_hook = check_hook<Worker, actor_start>(),
+          .start_suspends = has_suspending_start<Worker>(),
           .has_end_hook = check_hook<Worker, actor_end>(),
           .takes_over = handler_of<Worker>::takes_over,
           .may_suspend = may_suspend<handler_of<Worker>>,
@@ -282,15 +303,20 @@ class typed_keyed_worker final : public any_keyed_worker {
       return true;
     }
   }
-  void start(const actor_start& event, call_context& context) override { run_hook(event, context); }
-  void end(const actor_end& event, call_context& context) override { run_hook(event, context); }
-
- private:
-  template <class Event>
-  void run_hook([[maybe_unused]] const Event& event, [[maybe_unused]] call_context& context) {
-    if constexpr (has_hook<Worker, Event>) worker_(event, context);
+  [[nodiscard]] handler_turn::outcome start([[maybe_unused]] const actor_start& event,
+                                            [[maybe_unused]] handler_turn& turn) override {
+    if constexpr (has_hook<Worker, actor_start>) {
+      return run_in_turn<handler_for<Worker, actor_start>, success>(worker_, event, turn);
+    } else {
+      return handler_turn::outcome::succeeded;
+    }
+  }
+  void end([[maybe_unused]] const actor_end& event,
+           [[maybe_unused]] call_context& context) override {
+    if constexpr (has_hook<Worker, actor_end>) worker_(event, context);
   }
 
+ private:
   Worker worker_;
   // Its latest state, if it was restored from one with fields of another release.
   [[no_unique_address]] std::conditional_t<Travels, std::unique_ptr<std::string>, std::false_type>
@@ -329,6 +355,11 @@ class key_context {
     }
     add_timer(timer_name, delay.value, typeid(Request), copy);
   }
+  /// The same for a time of `call_context::wall_time`. One that has passed rings at once.
+  template <class Request>
+  void set_timer(const std::string& timer_name, wall_time_point due, const Request& request) const {
+    set_timer(timer_name, time_until(due), request);
+  }
   void cancel_timer(const std::string& timer_name) const { session_->timers.erase(timer_name); }
 
   /// Sends `request` to a key of a service if this request succeeds, and ignores the response. It is stored
@@ -348,8 +379,8 @@ class key_context {
     session_->sends.push_back(std::move(request));
   }
 
-  /// Lets the next requests of the key run while this one goes on. It keeps a worker of its own, and
-  /// nothing that it changes is kept. It has no effect in the request of a timer.
+  /// Lets the next requests of the key run while this one goes on. It keeps a worker of its own, and fails if it has changed
+  /// the state. It has no effect in the request of a timer.
   ///
   /// Without `save`, it is for a handler that keeps its `reply` for a later message: the key is free when the handler
   /// returns, its changes stay, and the callbacks of its calls end. It then has no effect in a coroutine.
@@ -359,6 +390,7 @@ class key_context {
   template <class>
   friend class actor_timers;
 
+  [[nodiscard]] time_limit time_until(wall_time_point due) const;
   void add_timer(const std::string& timer_name, duration delay, const std::type_info& type,
                  const detail::any_value& message, bool repeats = false) const;
 

@@ -3,6 +3,7 @@
 #include <troupe/call_attributes.hpp>
 #include <troupe/ids.hpp>
 #include <troupe/interface.hpp>
+#include <troupe/message_size.hpp>
 #include <troupe/result.hpp>
 #include <troupe/task.hpp>
 #include <troupe/worker.hpp>
@@ -48,8 +49,27 @@ struct value_operations {
   std::size_t bytes;
   void (*move)(void* from, void* storage) noexcept;
   void (*destroy)(void* value) noexcept;
-  any_value (*share)(void* from);  // moves it too
+  any_value (*share)(void* from);                   // moves it too
+  std::size_t (*size)(const void* value) = nullptr;  // see `held_bytes`; null if it is unknown
 };
+
+template <class T>
+constexpr auto size_function() -> std::size_t (*)(const void*) {
+  if constexpr (has_known_size<T>) {
+    return [](const void* value) { return held_bytes(*static_cast<const T*>(value)); };
+  } else {
+    return nullptr;
+  }
+}
+
+/// Returns the message, marked with its size if that is large. `size` may be null.
+[[nodiscard]] any_value with_size(any_value&& message, std::size_t (*size)(const void*));
+
+/// The content of a send.
+template <class T>
+[[nodiscard]] any_value to_message(T message) {
+  return with_size(to_any(std::move(message)), size_function<T>());
+}
 
 template <class T>
 inline constexpr value_operations operations_of{
@@ -59,13 +79,14 @@ inline constexpr value_operations operations_of{
     .destroy = [](void* value) noexcept { std::destroy_at(static_cast<T*>(value)); },
     .share = [](void* from) -> any_value {
       return make_transient<T>(std::move(*static_cast<T*>(from)));
-    }};
+    },
+    .size = size_function<T>()};
 
 template <class T>
 concept moves_into_message =
     std::is_nothrow_move_constructible_v<T> && alignof(T) <= alignof(std::max_align_t);
 
-struct key_cell;
+class entity_cell;
 struct spawn_order;
 
 /// Tells the clients of one service from all others.
@@ -98,7 +119,8 @@ class service_client : public interface {
   /// Like `post`, and moves from the message. The client of a key puts it into the mailbox without an `any_value`.
   [[nodiscard]] virtual error post_moved(void* message, const value_operations& operations,
                                          const shared_attributes& attributes) {
-    return post(operations.share(message), attributes, send_mode::plain);
+    return post(with_size(operations.share(message), operations.size), attributes,
+                send_mode::plain);
   }
   /// Like `post_moved` with `send_mode::if_room`, for the usual case. After false, `message` has its value, and `post` must decide.
   [[nodiscard]] virtual bool try_post(void* /*message*/, const value_operations& /*operations*/) {
@@ -128,7 +150,7 @@ class service_client : public interface {
   /// The client for which this one stands at the moment, or null.
   [[nodiscard]] virtual std::shared_ptr<service_client> current() const { return nullptr; }
   /// Null unless this is the client of a key whose service keeps its keys in the memory of this node.
-  [[nodiscard]] virtual std::shared_ptr<key_cell> key_in_memory() { return nullptr; }
+  [[nodiscard]] virtual std::shared_ptr<entity_cell> key_in_memory() { return nullptr; }
   /// See `keyed_service::spawn`. Returns null unless the service has its keys on this node alone.
   [[nodiscard]] virtual std::shared_ptr<service_client> spawn(spawn_order& /*order*/) {
     return nullptr;
@@ -143,8 +165,23 @@ template <class T>
   if constexpr (moves_into_message<T>) {
     return client.post_moved(std::addressof(message), operations_of<T>, attributes);
   } else {
-    return client.post(to_any(std::move(message)), attributes, send_mode::plain);
+    return client.post(to_message(std::move(message)), attributes, send_mode::plain);
   }
+}
+
+template <class Frame>
+void destroy_frame(task_frame& frame) noexcept {
+  Frame* const own = &static_cast<Frame&>(frame);
+  std::destroy_at(own);
+  spare_allocator<Frame>::deallocate(own, 1);
+}
+
+template <class Frame, class... Argument>
+[[nodiscard]] Frame* make_frame(Argument&&... arguments) {
+  constexpr auto free = [](Frame* memory) { spare_allocator<Frame>::deallocate(memory, 1); };
+  std::unique_ptr<Frame, decltype(free)> memory(spare_allocator<Frame>::allocate(1));
+  std::construct_at(memory.get(), std::forward<Argument>(arguments)...);
+  return memory.release();
 }
 
 // The two forms of `service::send_when_ready`.
@@ -155,16 +192,49 @@ task<success> post_task(planned_call message);
 [[nodiscard]] bool try_post_in_task(service_client& client, void* message,
                                     const value_operations& operations);
 
+/// The frame of a task that is one `send_when_ready`. It needs a coroutine only if it must wait.
 template <class T>
-task<success> posting_task(std::shared_ptr<service_client> client, T message,
-                           shared_attributes attributes) {
-  if constexpr (moves_into_message<T>) {
-    if (!attributes && try_post_in_task(*client, std::addressof(message), operations_of<T>))
-      co_return success{};
+class send_frame final : public task_value<success> {
+ public:
+  send_frame(const std::shared_ptr<service_client>& client, T&& message,
+             const shared_attributes& attributes)
+      : client_(client), attributes_(attributes), message_(std::move(message)) {
+    steps = &own_steps;
   }
-  task<success> waiting =
-      post_task({std::move(client), to_any(std::move(message)), std::move(attributes)});
-  co_return co_await std::move(waiting);
+
+ private:
+  static bool begin(task_frame& frame) {
+    auto& own = static_cast<send_frame&>(frame);
+    if constexpr (moves_into_message<T>) {
+      if (!own.attributes_ &&
+          try_post_in_task(*own.client_, std::addressof(own.message_), operations_of<T>)) {
+        own.value.emplace(success{});
+        return true;
+      }
+    }
+    own.waiting_ = std::move(
+        post_task({own.client_, to_message(std::move(own.message_)), own.attributes_}).frame());
+    own.waiting_->max_time = own.max_time;
+    if (!own.waiting_->start_under(own)) return false;
+    finish(own);
+    return true;
+  }
+  static void finish(task_frame& frame) {
+    auto& own = static_cast<send_frame&>(frame);
+    own.value.emplace(task<success>::take(*own.waiting_));
+  }
+  static constexpr operations own_steps{&begin, &finish, &destroy_frame<send_frame>};
+
+  const std::shared_ptr<service_client> client_;
+  const shared_attributes attributes_;
+  T message_;
+  owned_frame waiting_;
+};
+
+template <class T>
+task<success> posting_task(const std::shared_ptr<service_client>& client, T message,
+                           const shared_attributes& attributes) {
+  return task<success>(make_frame<send_frame<T>>(client, std::move(message), attributes));
 }
 
 /// Answers every call with `unavailable`, at once. It is always the same object.
@@ -201,6 +271,14 @@ template <class Response, class AnyResult = any_result>
   }
 }
 
+/// Like `typed`, and moves from a value that the wait owns.
+template <class Response>
+[[nodiscard]] result<Response> awaited(suspension::state& wait) {
+  any_result& response = wait.response.value();
+  if (!wait.owns_response) return typed<Response>(std::move(response));
+  return std::move(*static_cast<Response*>(const_cast<void*>(response->get())));
+}
+
 /// A call that is part of the request of this context. See `call_context::nested_origin` for `waits`.
 [[nodiscard]] inline outgoing_request nested_request(any_value content, const call_context& context,
                                                      const shared_attributes& attributes,
@@ -215,31 +293,30 @@ template <class Response, class AnyResult = any_result>
 }
 
 /// The frame of a task that is one call. `Convert` gives its response its type.
-template <class Response, result<Response> (*Convert)(any_result&&)>
+template <class Response, result<Response> (*Convert)(suspension::state&)>
 class call_frame final : public task_value<Response> {
  public:
-  explicit call_frame(planned_call&& plan) noexcept : wait_(std::move(plan), operations) {
-    this->call = &wait_;
+  explicit call_frame(planned_call&& plan) noexcept : wait_(std::move(plan)) {
+    this->steps = &own_steps;
   }
 
  private:
-  static void store(task_frame& frame, any_result&& response) {
-    static_cast<call_frame&>(frame).value.emplace(Convert(std::move(response)));
+  static bool begin(task_frame& frame) {
+    static_cast<call_frame&>(frame).wait_.begin(frame);
+    return false;
   }
-  static void destroy_frame(task_frame& frame) noexcept {
-    call_frame* const own = &static_cast<call_frame&>(frame);
-    std::destroy_at(own);
-    spare_allocator<call_frame>::deallocate(own, 1);
+  static void finish(task_frame& frame) {
+    auto& own = static_cast<call_frame&>(frame);
+    own.value.emplace(Convert(own.wait_.outcome()));
   }
-  static constexpr awaited_call::operations operations{&store, &destroy_frame};
+  static constexpr task_frame::operations own_steps{&begin, &finish, &destroy_frame<call_frame>};
 
   awaited_call wait_;
 };
 
-template <class Response, result<Response> (*Convert)(any_result&&) = &typed<Response>>
+template <class Response, result<Response> (*Convert)(suspension::state&) = &awaited<Response>>
 task<Response> call_task(planned_call&& call) {
-  using frame = call_frame<Response, Convert>;
-  return task<Response>(std::construct_at(spare_allocator<frame>::allocate(1), std::move(call)));
+  return task<Response>(make_frame<call_frame<Response, Convert>>(std::move(call)));
 }
 
 }  // namespace detail
@@ -348,14 +425,15 @@ class service {
 
   /// Sends a message, and ignores its response. Does not block. Returns an error if the message is rejected at once.
   /// That and each later failure is counted and logged. Within a handler, it continues the trace of the request, but
-  /// has neither its deadline nor its cancellation. See docs/guides/actors.md.
+  /// has neither its deadline nor its cancellation. If that handler is of a class with `save`, the message leaves only when
+  /// its request has succeeded. See docs/guides/actors.md.
   error send(Request message) const {
     return detail::post_message(*client_, message, attributes_);
   }
 
   /// Like `send`, but blocks while the receiver has many messages. After `max_time` it returns `deadline_exceeded`.
   [[nodiscard]] error send_when_ready(Request message, time_limit max_time) const {
-    return detail::post_when_ready({client_, detail::to_any(std::move(message)), attributes_},
+    return detail::post_when_ready({client_, detail::to_message(std::move(message)), attributes_},
                                    max_time.value);
   }
   /// The same for `co_await`, until the deadline of the task.

@@ -12,75 +12,62 @@
 
 namespace troupe::detail {
 
-/// The blocks that one thread has freed, by their size. Any thread may free a block, and then keeps it.
+/// The blocks that one thread has freed, by their size. Any thread may free a block, and then keeps it. What a thread cannot
+/// keep goes to a depot of the process, so that a burst or a thread that only sends finds it there.
 class spare_blocks {
  public:
+  // The sizes are those that glibc hands out without waste.
+  static constexpr std::size_t step = 16;
+  static constexpr std::size_t size_count = 96;
+  static constexpr std::size_t max_bytes = (size_count * step) - (step / 2);
+
+  struct block {
+    block* next;
+  };
+
   [[nodiscard]] void* take(std::size_t bytes) {
     if (bytes > max_bytes) [[unlikely]]
       return ::operator new(bytes);
-    const std::size_t index = index_of(bytes);
-    size_class& spare = classes_[index];
+    size_class& spare = classes_[index_of(bytes)];
     if (spare.first == nullptr) [[unlikely]]
-      return ::operator new(size_of(index));
+      return refill(index_of(bytes));
     ++spare.room;
     return std::exchange(spare.first, spare.first->next);
   }
   /// `bytes` is what `take` has got.
   void put(void* memory, std::size_t bytes) noexcept {
-    if (bytes > max_bytes || classes_[index_of(bytes)].room == 0) [[unlikely]]
-      return discard(memory);
+    if (bytes > max_bytes) [[unlikely]]
+      return ::operator delete(memory);
     size_class& spare = classes_[index_of(bytes)];
+    if (spare.room == 0) [[unlikely]]
+      return spill(memory, index_of(bytes));
     --spare.room;
     spare.first = ::new (memory) block{spare.first};
   }
+  /// Returns the blocks of the depot to the system's allocator. For any thread.
+  static void trim() noexcept;
+
+  [[nodiscard]] static constexpr std::size_t size_of(std::size_t index) noexcept {
+    return (index * step) + (step / 2);
+  }
 
  private:
-  // The sizes are those that glibc hands out without waste.
-  static constexpr std::size_t step = 16;
-  static constexpr std::size_t size_count = 96;
-  static constexpr std::size_t max_bytes = (size_count * step) - (step / 2);
-  // AddressSanitizer must see each block end.
-#if __has_feature(address_sanitizer)
-  static constexpr std::size_t spare_bytes_of_size = 0;
-#else
-  static constexpr std::size_t spare_bytes_of_size = std::size_t{64} * 1024;
-#endif
-
-  struct block {
-    block* next;
-  };
   struct size_class {
     block* first = nullptr;
-    std::size_t room = 0;  // It is 0 before the first `discard`, and after the end of the thread.
+    std::size_t room = 0;  // It is 0 before `begin`, and after the end of the thread.
   };
 
   [[nodiscard]] static constexpr std::size_t index_of(std::size_t bytes) noexcept {
     return (bytes + (step / 2) - 1) / step;
   }
-  [[nodiscard]] static constexpr std::size_t size_of(std::size_t index) noexcept {
-    return (index * step) + (step / 2);
-  }
-  [[gnu::noinline]] void discard(void* memory) noexcept {
-    ::operator delete(memory);
-    if (!std::exchange(has_begun_, true)) [[unlikely]]
-      begin();
-  }
-  [[gnu::noinline, gnu::cold]] void begin() noexcept {
-    static thread_local const std::unique_ptr<spare_blocks, void (*)(spare_blocks*)> thread_end(
-        this, [](spare_blocks* own) { own->end(); });
-    for (std::size_t index = 0; index < size_count; ++index)
-      classes_[index].room = spare_bytes_of_size / size_of(index);
-  }
-  void end() noexcept {
-    for (size_class& spare : classes_) {
-      spare.room = 0;
-      while (spare.first != nullptr)
-        ::operator delete(std::exchange(spare.first, spare.first->next));
-    }
-  }
+  [[nodiscard]] void* refill(std::size_t index);
+  void spill(void* memory, std::size_t index) noexcept;
+  void begin() noexcept;
+  void end() noexcept;
 
   std::array<size_class, size_count> classes_ = {};
   bool has_begun_ = false;
+  bool has_ended_ = false;
 };
 
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own

@@ -22,10 +22,9 @@ struct awaitable {
   [[nodiscard]] static bool await_ready() noexcept { return false; }
 };
 
-class awaited_call;
 class awaited_sleep;
 
-/// The state of a task: the promise of a coroutine, or one call.
+/// The state of a task: the promise of a coroutine, or one call or send.
 class task_frame {
  public:
   /// Whom a task tells that it has ended. The function may destroy the frame.
@@ -34,9 +33,20 @@ class task_frame {
     void* owner = nullptr;
   };
 
+  /// What a task does that is no coroutine. It applies `max_time` itself.
+  struct operations {
+    bool (*start)(task_frame& frame);   // returns true if it has ended without a wait
+    void (*finish)(task_frame& frame);  // after that wait
+    void (*destroy)(task_frame& frame) noexcept;
+  };
+
   // NOLINTNEXTLINE(misc-new-delete-overloads): the one with the size is its partner
-  [[nodiscard]] static void* operator new(std::size_t bytes);
-  static void operator delete(void* memory, std::size_t bytes) noexcept;
+  [[nodiscard]] static void* operator new(std::size_t bytes) {
+    return blocks_of_thread.take(bytes);
+  }
+  static void operator delete(void* memory, std::size_t bytes) noexcept {
+    blocks_of_thread.put(memory, bytes);
+  }
   [[nodiscard]] static std::suspend_always initial_suspend() noexcept { return {}; }
   [[nodiscard]] static std::suspend_always final_suspend() noexcept { return {}; }
   void unhandled_exception() noexcept { thrown = std::current_exception(); }
@@ -53,12 +63,14 @@ class task_frame {
   void resume();
   /// Ends the task where it waits.
   void interrupt(error reason);
-  void destroy() noexcept;
+  void destroy() noexcept {
+    steps == nullptr ? std::coroutine_handle<>(handle).destroy() : steps->destroy(*this);
+  }
   [[nodiscard]] const call_context& context() const noexcept { return *context_; }
 
   // It has one of these two.
   std::coroutine_handle<> handle;
-  awaited_call* call = nullptr;
+  const operations* steps = nullptr;
 
   std::exception_ptr thrown;
   std::unique_ptr<const error> interruption;
@@ -89,6 +101,7 @@ class suspension : public awaitable {
     static void resume(void* wait);
 
     task_frame* frame;                   // null once the wait has ended
+    bool owns_response = false;          // Nobody else has its value, so the task may move from it.
     std::optional<any_result> response;  // Any thread sets it, and then posts the resumption.
     std::shared_ptr<void> cleanup;       // is released when the wait ends
   };
@@ -101,7 +114,7 @@ class suspension : public awaitable {
   ~suspension() {
     if (!state_) return;
     state_->frame = nullptr;
-    state_->cleanup.reset();
+    if (state_->cleanup) state_->cleanup.reset();
   }
 
  protected:
@@ -138,22 +151,13 @@ struct planned_call {
 /// The part of a task that is one call, and so needs no coroutine.
 class awaited_call : public suspension {
  public:
-  /// What needs the type of the response.
-  struct operations {
-    void (*store)(task_frame& frame, any_result&& response);
-    void (*destroy)(task_frame& frame) noexcept;
-  };
-
-  awaited_call(planned_call&& plan, const operations& typed) noexcept
-      : plan_(std::move(plan)), operations_(&typed) {}
+  explicit awaited_call(planned_call&& plan) noexcept : plan_(std::move(plan)) {}
 
   void begin(task_frame& frame);
-  void finish(task_frame& frame) { operations_->store(frame, std::move(state_->response).value()); }
-  void destroy(task_frame& frame) const noexcept { operations_->destroy(frame); }
+  [[nodiscard]] state& outcome() const noexcept { return *state_; }
 
  private:
   planned_call plan_;
-  const operations* operations_;
 };
 
 /// Waits until another library responds. `start` hands it the means.
@@ -173,7 +177,8 @@ class awaited_reply : public suspension {
   std::function<void(std::shared_ptr<late_response>)> start_;
 };
 
-/// Waits for several tasks: until all have ended, one has thrown, or one has won the race.
+/// Waits for several tasks: until all have ended, one has thrown, or one has won the race. They begin in their order, and only
+/// so many calls are open at a time that they fit into the queues of a service.
 class task_join : public awaitable {
  public:
   template <class Promise>
@@ -202,11 +207,14 @@ class task_join : public awaitable {
 
   /// These return whether the wait is over.
   [[nodiscard]] bool begin(task_frame& parent);
+  [[nodiscard]] bool begin_next();
   [[nodiscard]] bool count_end(task_frame& ended);
 
   bool (*wins_)(task_frame&);
   std::vector<runner, spare_allocator<runner>> children_;
+  std::size_t begun_ = 0;
   std::size_t ended_ = 0;
+  std::size_t open_calls_ = 0;
   task_frame* parent_ = nullptr;
   task_frame* last_ = nullptr;
 };

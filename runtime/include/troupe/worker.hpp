@@ -14,6 +14,7 @@
 
 #include <array>
 #include <atomic>
+#include <chrono>
 #include <cstring>
 #include <functional>
 #include <memory>
@@ -24,6 +25,9 @@
 namespace troupe {
 
 class call_context;
+
+/// A time that may be stored, or sent to another node. See `call_context::wall_time`.
+using wall_time_point = std::chrono::system_clock::time_point;
 
 namespace detail {
 class task_scope;
@@ -145,6 +149,8 @@ class worker_scope : public interface {
   virtual std::uint64_t start_timer(timer_order /*order*/) { return 0; }
   virtual void cancel_timer(std::uint64_t /*id*/) {}
   virtual void cancel_timers() {}
+  /// See `call_context::wall_time`. Without a node it is the host's.
+  [[nodiscard]] wall_time_point wall_time();
   /// Null if no node has made it, as in the process of an isolated worker.
   [[nodiscard]] virtual task_scope* as_task_scope() noexcept { return nullptr; }
 
@@ -212,8 +218,11 @@ class call_context {
   /// Whether nobody waits any more: the deadline has passed, or the request was cancelled.
   [[nodiscard]] bool expired() const { return cancelled() || now() >= deadline_; }
 
-  /// The time of the node's clock, which is virtual in a simulation.
+  /// The time of this host's monotonic clock, which is virtual in a simulation. It means nothing on another host, or after a
+  /// restart.
   [[nodiscard]] time_point now() const { return scope_->now(); }
+  /// The wall clock on which the cluster agrees, or without a cluster that of the host. It is virtual in a simulation.
+  [[nodiscard]] wall_time_point wall_time() const;
   /// Random numbers that are the same in each run of a simulation with the same seed.
   [[nodiscard]] rng& random() const noexcept { return scope_->random; }
   /// Signals that this worker must end. Long work checks it and `expired`.

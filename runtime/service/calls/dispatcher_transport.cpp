@@ -24,11 +24,16 @@ routing::job_spec spec_of(const service_job& job) {
           .is_item = job.origin.is_item()};
 }
 
+bool is_internal(const service_job& job) {
+  return job.request == nullptr ||
+         (job.origin.source == call_origin::kind::timer && is_start(job.request));
+}
+
 call_content content_of(const service_job& job) {
   return {.request = job.request,
           .trace = job.trace,
           .attributes = job.attributes,
-          .is_internal = job.request == nullptr,
+          .is_internal = is_internal(job),
           .origin = job.origin};
 }
 
@@ -37,6 +42,16 @@ caf::error broken_stream_error(const caf::error& loss) {
   const std::string text = "the worker ended within its stream, which is not tried again";
   return crash_in(loss) ? make_error(errc::crashed, text + ": " + to_error(loss).text)
                         : make_error(errc::unavailable, text);
+}
+
+bool has_waited(const service_job& job) {
+  const auto* const keyed = envelope_of<key_envelope>(job.request);
+  return keyed != nullptr && keyed->has_waited;
+}
+
+caf::error unrepeatable_error(const caf::error& loss) {
+  return make_error(crash_in(loss) ? errc::crashed : errc::unavailable,
+                    to_error(loss).text + "; it is not tried again, since it has awaited a call");
 }
 
 }  // namespace
@@ -75,7 +90,8 @@ bool dispatcher::transport::accept(std::shared_ptr<service_call>&& call, time_po
   if (router_.spans().is_on()) router_.spans().begin(index, job.trace, std::min(job.sent, now));
   const std::size_t turn = job.attributes ? key_callers_.turn_of(job) : 0;
   if (owner_.breaker_) record.permit = owner_.breaker_->closed_permit();
-  if (owner_.only_counts_ && job.request && (!owner_.breaker_ || record.permit.generation != 0)) {
+  if (owner_.only_counts_ && !is_internal(job) &&
+      (!owner_.breaker_ || record.permit.generation != 0)) {
     if (const auto sent =
             router_.start(spec_of(job), job.attributes.get(), job.origin.is_admitted, now);
         sent.attempt) {
@@ -159,6 +175,9 @@ void dispatcher::transport::failed(const routing::dispatch& sent, const caf::err
   const bool is_lost = crash_in(reason) || reason == caf::sec::request_receiver_down;
   if (is_lost && call && !claim_further_attempt(calls_[*call]->job.attributes))
     return router_.failed(sent, broken_stream_error(reason), false,
+                          routing::routing_table::answer::error);
+  if (is_lost && call && repeats_requests_ && has_waited(calls_[*call]->job))
+    return router_.failed(sent, unrepeatable_error(reason), false,
                           routing::routing_table::answer::error);
   const bool is_of_other_handler = failure.is_passed_on && failure.cause == failure_cause::handler;
   const bool blames_worker = evidence_in(failure) == call_outcome::failed && !is_of_other_handler;

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "messages/failure_rules.hpp"
-#include "runtime/service/calls/output_gate.hpp"
+#include "runtime/service/calls/turn_output.hpp"
 
 // What services know of keys, so that the trouble of one key stays with it.
 
@@ -39,6 +39,8 @@ struct key_envelope {
 
   const std::string* name = nullptr;  // that of its cell, which the request keeps alive
   bool is_timer = false;
+  bool is_start = false;  // Its content is an `actor_start`, and no request of the service.
+  mutable std::atomic<bool> has_waited = false;  // see `turn_output::release_for_wait`
   // While a call to another key is open, or after one has failed, a failure counts for that key only.
   mutable std::atomic<bool> depends_on_key = false;
   mutable std::atomic<bool> is_deferred = false;  // Its key keeps the reply, and has gone on.
@@ -58,8 +60,8 @@ struct key_envelope {
 class isolating_worker : public any_worker {
  public:
   virtual void discard(std::uint64_t open_request_key) = 0;
-  /// The state that the output of this open request must wait for, or null.
-  [[nodiscard]] virtual const unconfirmed_state* unconfirmed(
+  /// What holds the effects of this open request, or null.
+  [[nodiscard]] virtual std::shared_ptr<turn_output> output_of(
       std::uint64_t open_request_key) const = 0;
 };
 
@@ -70,6 +72,11 @@ class isolating_worker : public any_worker {
 [[nodiscard]] inline bool is_expired_wait(const any_value& request, const error& failure) {
   const auto* const keyed = envelope_of<key_envelope>(request);
   return failure.code == errc::deadline_exceeded && keyed != nullptr && keyed->is_deferred;
+}
+
+[[nodiscard]] inline bool is_start(const any_value& request) {
+  const auto* const keyed = envelope_of<key_envelope>(request);
+  return keyed != nullptr && keyed->is_start;
 }
 
 /// The key whose handler this thread runs, if that needs no search to find its own handle.

@@ -111,6 +111,11 @@ std::string_view to_string(end_reason reason) noexcept {
   return names[std::min<std::size_t>(static_cast<std::size_t>(reason), names.size() - 1)];
 }
 
+std::string_view to_string(start_reason reason) noexcept {
+  constexpr std::array<std::string_view, 4> names{"created", "loaded", "moved", "restarted"};
+  return names[std::min<std::size_t>(static_cast<std::size_t>(reason), names.size() - 1)];
+}
+
 detail::down_message actor_down::to_proto() const {
   return {.key = key,
           .reason = std::string(to_string(reason)),

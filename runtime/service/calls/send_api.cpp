@@ -81,7 +81,7 @@ error post_when_ready(const planned_call& message, duration max_time) {
 
 bool try_post_in_task(service_client& client, void* message, const value_operations& operations) {
   task_scope* const scope = task_scope::of_thread;
-  if (scope == nullptr || scope->awaited_sends == UINT8_MAX ||
+  if (scope == nullptr || scope->awaited_sends == UINT8_MAX || is_output_held() ||
       !client.try_post(message, operations))
     return false;
   ++scope->awaited_sends;

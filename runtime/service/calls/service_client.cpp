@@ -147,10 +147,9 @@ const std::string* key_of(const any_value& request) {
 
 void hosted_client::send(outgoing_request request, std::move_only_function<void(any_result)> done) {
   const bool is_outermost = !std::exchange(is_sending, true);
-  if (is_output_held()) [[unlikely]] {
-    hold_call(*this, std::move(request), std::move(done));
-  } else if (auto problem = try_send(request, done)) {
-    deliver_rejection(done, problem, home_->log);
+  if (!is_output_held() || !hold_call(*this, request, done)) [[likely]] {
+    const output_scope outside(nullptr);
+    if (auto problem = try_send(request, done)) deliver_rejection(done, problem, home_->log);
   }
   if (!is_outermost) return;
   if (has_early_responses) deliver_early_responses();
@@ -270,6 +269,8 @@ void routed_service_client::route_by(std::shared_ptr<versioned_calls> versions) 
 }
 
 error routed_service_client::invalidate(const any_value& request) {
+  if (is_output_held())
+    return hold_effect(*this, [request](service_client& own) { return own.invalidate(request); });
   if (auto problem = invalidate_locally(request)) return problem;
   return deps_.on_invalidation(request);
 }
@@ -447,6 +448,7 @@ any_result hosted_client::call(outgoing_request request) {
   if (is_output_held()) [[unlikely]] {
     if (error problem = await_commit(host(), deadline)) return problem;
   }
+  const output_scope outside(nullptr);
   const auto response = std::make_shared<awaited_value<any_result>>();
   std::move_only_function<void(any_result)> done = [response](any_result value) {
     response->set(std::move(value));

@@ -65,7 +65,7 @@ result<actor_address> actor_address::parse(std::string_view text) {
 std::string address_of_actor(const std::shared_ptr<service_client>& actor) {
   const std::shared_ptr<service_client> current = actor->current();
   if (current) return address_of_actor(current);
-  if (const auto cell = std::dynamic_pointer_cast<key_cell>(actor); cell && cell->is_spawned) {
+  if (const auto cell = std::dynamic_pointer_cast<entity_cell>(actor); cell && cell->is_spawned) {
     const std::lock_guard hold(cell->lock);
     cell->life->has_address = true;
   }

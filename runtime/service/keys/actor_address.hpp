@@ -29,10 +29,10 @@ class actor_network : public interface {
   [[nodiscard]] virtual found_client client_of(const actor_address& address,
                                                const service_codecs& codecs) const = 0;
   /// For a spawned actor of this node. Returns `nullopt` if the watch need not outlast the node.
-  [[nodiscard]] virtual std::optional<error> watch(key_cell& watched,
+  [[nodiscard]] virtual std::optional<error> watch(entity_cell& watched,
                                                    const std::shared_ptr<service_client>& watcher,
                                                    const any_value& notice) const = 0;
-  virtual void unwatch(const key_cell& watched,
+  virtual void unwatch(const entity_cell& watched,
                        const std::shared_ptr<service_client>& watcher) const = 0;
 };
 

@@ -2,6 +2,7 @@
 
 #include <troupe/actor_ref.hpp>
 
+#include "runtime/service/calls/held_output.hpp"
 #include "runtime/service/keys/local_keys.hpp"
 
 namespace troupe {
@@ -9,8 +10,8 @@ namespace troupe {
 namespace detail {
 namespace {
 
-std::shared_ptr<key_cell> local_cell_of(service_client& client) {
-  std::shared_ptr<key_cell> cell = client.key_in_memory();
+std::shared_ptr<entity_cell> local_cell_of(service_client& client) {
+  std::shared_ptr<entity_cell> cell = client.key_in_memory();
   return cell && !cell->keys().setup().cluster ? cell : nullptr;
 }
 
@@ -28,15 +29,19 @@ any_value notice_with_reason(std::function<any_value(const actor_down&)> make, b
 }
 
 error link_actors(service_client& first, service_client& second) {
-  const std::shared_ptr<key_cell> first_cell = local_cell_of(first);
-  const std::shared_ptr<key_cell> second_cell = local_cell_of(second);
+  const std::shared_ptr<entity_cell> first_cell = local_cell_of(first);
+  const std::shared_ptr<entity_cell> second_cell = local_cell_of(second);
   if (!first_cell || !second_cell) return no_local_actor();
-  return key_watches::link(*first_cell, *second_cell);
+  if (!is_output_held()) return key_watches::link(*first_cell, *second_cell);
+  turn_output::of_thread->has_watch = true;
+  return hold_effect(*first_cell,
+                     [second_cell](service_client& own) { return link_actors(own, *second_cell); });
 }
 
 error stop_actor(service_client& actor) {
-  const std::shared_ptr<key_cell> cell = local_cell_of(actor);
+  const std::shared_ptr<entity_cell> cell = local_cell_of(actor);
   if (!cell) return no_local_actor();
+  if (is_output_held()) return hold_effect(*cell, &stop_actor);
   cell->keys().supervisor().stop(*cell, {end_reason::stopped});
   return {};
 }

@@ -9,22 +9,33 @@ in_place_run::~in_place_run() {
   if (session_ != nullptr) turns_.leave(*session_);
 }
 
-in_place_run::outcome in_place_run::run(key_cell& cell, key_message& message,
+in_place_run::outcome in_place_run::run(entity_cell& cell, key_message& message,
                                         const request_times& times, bool may_have_timers,
                                         any_value* returned) {
   const series one(*this, times, returned);
-  return run_object(cell, message, content_of(message), may_have_timers);
+  if (message.kind != message_kind::start) [[likely]]
+    return run_object(cell, message, content_of(message), may_have_timers);
+  return run_code(cell, message, may_have_timers, [&](any_keyed_worker& object) {
+    return object.start(*static_cast<const actor_start*>(content_of(message)), *this);
+  });
 }
 
-in_place_run::outcome in_place_run::run_object(key_cell& cell, key_message& message,
+in_place_run::outcome in_place_run::run_object(entity_cell& cell, key_message& message,
                                                const void* content, bool may_have_timers) {
+  return run_code(cell, message, may_have_timers,
+                  [&](any_keyed_worker& object) { return object.run(content, *this); });
+}
+
+template <class Code>
+in_place_run::outcome in_place_run::run_code(entity_cell& cell, key_message& message,
+                                             bool may_have_timers, const Code& code) {
   call_.ids = message.ids;
   cell_ = &cell;
   message_ = &message;
   may_have_timers_ = may_have_timers;
   try {
     auto* const object = static_cast<any_keyed_worker*>(cell.worker.get());
-    const outcome reached = (object != nullptr ? *object : make_worker()).run(content, *this);
+    const outcome reached = code(object != nullptr ? *object : make_worker());
     return has_context_ || reached != outcome::succeeded ? end_unusually(reached) : reached;
   } catch (...) {
     return end_with_exception();
@@ -46,7 +57,9 @@ in_place_run::outcome in_place_run::run_object(key_cell& cell, key_message& mess
   const key_setup& setup = keys_.setup();
   cell_->worker = setup.runners.make(cell_->name);
   auto& object = *static_cast<any_keyed_worker*>(cell_->worker.get());
-  if (setup.worker().has_start_hook) object.start({}, context());
+  any_value* const of_handler = std::exchange(response, nullptr);
+  std::ignore = object.start({}, *this);  // It returns nothing, since it does not suspend.
+  response = of_handler;
   return object;
 }
 
@@ -68,7 +81,7 @@ std::shared_ptr<late_response> in_place_run::open_reply() {
     session_->may_release = saves_;
     session_->borrower = this;
   }
-  key_cell& cell = *cell_;
+  entity_cell& cell = *cell_;
   call_context& context = session_->context();
   context.reuse_for(message_->ids, times_->deadline, message_->attributes, *times_->origin);
   session_->key = &cell.name;
@@ -80,7 +93,7 @@ std::shared_ptr<late_response> in_place_run::open_reply() {
   return context;
 }
 
-inline in_place_run::outcome in_place_run::end_session(key_cell& cell, outcome reached) {
+inline in_place_run::outcome in_place_run::end_session(entity_cell& cell, outcome reached) {
   const bool has_sends = !session_->sends.empty();
   if (has_sends) failure = check_no_outbox(session_->sends);
   if (session_->is_erased || !session_->timers.empty()) apply_session(cell);
@@ -100,7 +113,7 @@ inline void in_place_run::renew_session() {
   turns_.leave(*std::exchange(session_, nullptr));
 }
 
-void in_place_run::apply_session(key_cell& cell) {
+void in_place_run::apply_session(entity_cell& cell) {
   if (std::exchange(session_->is_erased, false)) {
     session_->timers.clear();
     return end_key(cell, {end_reason::finished});
@@ -112,7 +125,7 @@ void in_place_run::apply_session(key_cell& cell) {
   session_->timers.clear();
 }
 
-[[gnu::noinline]] void in_place_run::end_key(key_cell& cell, const key_end& reason) const {
+[[gnu::noinline]] void in_place_run::end_key(entity_cell& cell, const key_end& reason) const {
   key_effects effects;
   cell_lock hold(cell.lock);
   keys_.lifecycle().end(cell, reason, effects);
@@ -141,14 +154,14 @@ void in_place_run::apply_session(key_cell& cell) {
   return outcome::failed;
 }
 
-bool in_place_run::may_borrow(const key_cell& cell) const {
+bool in_place_run::may_borrow(const entity_cell& cell) const {
   const worker_owner* const owner = std::get_deleter<worker_owner>(cell.worker);
   return owner != nullptr && cell.has_bytes() && !cell.is_stored() && !owner->first_state &&
          owner->has_saved && owner->origin == keys_.setup().runners.origin;
 }
 
 [[gnu::hot, gnu::noinline]] in_place_run::outcome in_place_run::run_borrowed(
-    key_cell& cell, key_message& message, const request_times& times, time_point now,
+    entity_cell& cell, key_message& message, const request_times& times, time_point now,
     bool& keeps_key) {
   if (borrowed_.get() != &cell) borrowed_ = cell.self;
   may_have_timers_ = cell.has_timers();
@@ -165,29 +178,56 @@ bool in_place_run::may_borrow(const key_cell& cell) const {
   std::optional<std::string> bytes;
   outcome reached = outcome::failed;
   try {
+    const output_scope holding(&output_);
     reached = worker.run(content_of(message), *this);
-    if (has_context_ && session_->is_erased && !session_->is_released &&
-        reached == outcome::succeeded)
-      worker.end({}, context());
-    if (has_context_ && !session_->sends.empty()) {
-      failure = check_no_outbox(session_->sends);
-      reached = outcome::failed;
-    }
+    if (has_context_ && reached == outcome::succeeded) reached = check_session(borrowed_worker);
     const bool ends_state = has_context_ && (session_->is_erased || session_->is_released);
     if (reached == outcome::succeeded && !ends_state && !worker.only_reads(content_of(message)))
       bytes = worker.save();
     if (reached == outcome::succeeded && keys_.setup().cluster) reached = check_in_cluster(bytes);
-    if (reached == outcome::failed) std::ignore = fail();
   } catch (...) {
     reached = crash();
   }
+  if (reached == outcome::failed && !failure_) reached = refuse(cell, borrowed_worker);
   keeps_key = give_back(cell, borrowed_worker, bytes, reached);
+  output_.clear();
   if (has_context_) {
     session_->is_erased = false;
     session_->timers.clear();
     renew_session();
   }
   return reached;
+}
+
+inline in_place_run::outcome in_place_run::check_session(const std::shared_ptr<void>& worker) {
+  const bool is_released = session_->is_released;
+  if (session_->is_erased && !is_released) borrowed_worker_->end({}, context());
+  if (!session_->sends.empty()) {
+    failure = check_no_outbox(session_->sends);
+    return outcome::failed;
+  }
+  if (!is_released) [[likely]]
+    return outcome::succeeded;
+  const key_state before = std::exchange(at_release_, {});
+  if (!session_->is_erased && are_same_timers(session_->timers, before.timers) &&
+      is_unchanged(*std::get_deleter<worker_owner>(worker), before.bytes))
+    return outcome::succeeded;
+  failure = change_after_release();
+  return outcome::failed;
+}
+
+[[gnu::noinline]] in_place_run::outcome in_place_run::refuse(entity_cell& cell,
+                                                             std::shared_ptr<void>& worker) {
+  const auto is_own = [&] { return cell.extras && cell.extras->borrower == this; };
+  cell_lock hold(cell.lock);
+  const std::optional<std::string> bytes = is_own() ? cell.extras->bytes : std::nullopt;
+  hold.unlock();
+  if (bytes && undo_changes(*std::get_deleter<worker_owner>(worker), *bytes)) {
+    hold.lock();
+    if (is_own()) cell.worker.swap(worker);
+    hold.unlock();
+  }
+  return fail();
 }
 
 inline in_place_run::outcome in_place_run::check_in_cluster(std::optional<std::string>& bytes) {
@@ -204,7 +244,7 @@ inline in_place_run::outcome in_place_run::check_in_cluster(std::optional<std::s
   return outcome::failed;
 }
 
-inline bool in_place_run::end_borrow(key_cell& cell) const {
+inline bool in_place_run::end_borrow(entity_cell& cell) const {
   if (!cell.extras || cell.extras->borrower != this) return false;
   cell.extras->borrower = nullptr;
   cell.phase = key_phase::running;
@@ -213,12 +253,15 @@ inline bool in_place_run::end_borrow(key_cell& cell) const {
 
 void in_place_run::release_key(const key_session& session) {
   if (key_of_thread.session != &session) return;
+  const output_scope outside(nullptr);
   cell_->lock.lock();
-  end_borrow(*cell_) ? keys_.turns().leave(*cell_) : cell_->lock.unlock();
+  if (!end_borrow(*cell_)) return cell_->lock.unlock();
+  at_release_ = {.bytes = cell_->extras->bytes, .timers = cell_->extras->timers};
+  keys_.turns().leave(*cell_);
 }
 
-// After a failure the key keeps its bytes and timers, but not the worker.
-inline bool in_place_run::give_back(key_cell& cell, std::shared_ptr<void>& worker,
+// After a failure the key keeps its bytes and timers. The effects of a success leave before the next handler begins.
+inline bool in_place_run::give_back(entity_cell& cell, std::shared_ptr<void>& worker,
                                     std::optional<std::string>& bytes, outcome& reached) {
   cell_lock hold(cell.lock);
   if (!end_borrow(cell)) {
@@ -227,11 +270,13 @@ inline bool in_place_run::give_back(key_cell& cell, std::shared_ptr<void>& worke
       failure = lost_key();
       reached = fail();
     }
+    if (reached == outcome::succeeded) output_.release();
     return false;
   }
   if (reached == outcome::failed) return true;
   if (has_context_ && session_->is_erased) {
     hold.unlock();
+    output_.release();
     end_key(cell, {end_reason::finished, false});
     return true;
   }
@@ -239,6 +284,8 @@ inline bool in_place_run::give_back(key_cell& cell, std::shared_ptr<void>& worke
   if (bytes) cell.extras->bytes.swap(bytes);
   ++cell.extras->version;
   if (has_context_) cell.extras->timers.swap(session_->timers);
+  hold.unlock();
+  output_.release();
   return true;
 }
 

@@ -41,16 +41,16 @@ class in_place_run final : private handler_turn {
 
   /// For an entity without `save`, and without its lock. `returned` is null for a send. After `failed`, `take_failure`
   /// must follow.
-  [[nodiscard]] outcome run(key_cell& cell, key_message& message, const request_times& times,
+  [[nodiscard]] outcome run(entity_cell& cell, key_message& message, const request_times& times,
                             bool may_have_timers, any_value* returned);
   /// The same within a `series`.
-  [[nodiscard]] outcome run_object(key_cell& cell, key_message& message, const void* content,
+  [[nodiscard]] outcome run_object(entity_cell& cell, key_message& message, const void* content,
                                    bool may_have_timers);
 
   /// Needs the lock of an entity with `save`. Its first requests, and those after a failure or a rollout, need a `turn`.
-  [[nodiscard]] bool may_borrow(const key_cell& cell) const;
+  [[nodiscard]] bool may_borrow(const entity_cell& cell) const;
   /// Like `run`. It is called with the lock, and returns without it. `keeps_key` tells whether the entity is still running.
-  [[nodiscard]] outcome run_borrowed(key_cell& cell, key_message& message,
+  [[nodiscard]] outcome run_borrowed(entity_cell& cell, key_message& message,
                                      const request_times& times, time_point now, bool& keeps_key);
   /// The program may keep a session. It counts only while its handler runs.
   void release_key(const key_session& session);
@@ -68,19 +68,24 @@ class in_place_run final : private handler_turn {
   [[nodiscard]] call_context& context() override;
   void open() override;
   [[nodiscard]] std::shared_ptr<late_response> open_reply() override;
+  template <class Code>
+  [[nodiscard]] outcome run_code(entity_cell& cell, key_message& message, bool may_have_timers,
+                                 const Code& code);
   [[nodiscard]] any_keyed_worker& make_worker();
   [[nodiscard]] outcome end_unusually(outcome reached);
   [[nodiscard]] outcome end_with_exception();
-  [[nodiscard]] outcome end_session(key_cell& cell, outcome reached);
-  void apply_session(key_cell& cell);
+  [[nodiscard]] outcome end_session(entity_cell& cell, outcome reached);
+  void apply_session(entity_cell& cell);
   void renew_session();
+  [[nodiscard]] outcome check_session(const std::shared_ptr<void>& worker);
+  [[nodiscard]] outcome refuse(entity_cell& cell, std::shared_ptr<void>& worker);
   [[nodiscard]] outcome check_in_cluster(std::optional<std::string>& bytes);
   [[nodiscard]] outcome fail();
   [[nodiscard]] outcome crash();
-  void end_key(key_cell& cell, const key_end& reason) const;
+  void end_key(entity_cell& cell, const key_end& reason) const;
   /// Needs the lock. Returns false if the entity has gone on without this lane.
-  [[nodiscard]] bool end_borrow(key_cell& cell) const;
-  [[nodiscard]] bool give_back(key_cell& cell, std::shared_ptr<void>& worker,
+  [[nodiscard]] bool end_borrow(entity_cell& cell) const;
+  [[nodiscard]] bool give_back(entity_cell& cell, std::shared_ptr<void>& worker,
                                std::optional<std::string>& bytes, outcome& reached);
 
   local_keys& keys_;
@@ -94,7 +99,9 @@ class in_place_run final : private handler_turn {
   std::shared_ptr<service_client>
       borrowed_;  // the cell, which may end while its worker is borrowed
   // Of the running handler.
-  key_cell* cell_ = nullptr;
+  turn_output output_;
+  key_state at_release_;
+  entity_cell* cell_ = nullptr;
   const key_message* message_ = nullptr;
   const request_times* times_ = nullptr;
   any_keyed_worker* borrowed_worker_ = nullptr;

@@ -24,7 +24,8 @@ class key_committer : public interface {
   /// `changed` may be null. Without `holds_key`, no timer was due.
   virtual void end_timer(const error& problem, key_state* changed, bool holds_key) = 0;
 
-  std::shared_ptr<output_gate> gate;  // with `pipelined_commits`
+  output_gate gate;
+  bool is_pipelined = false;
 };
 
 /// What most keys without `save` never need.
@@ -39,12 +40,13 @@ struct key_extras {
   watch_list watches;
   // See `key_permits::pause`. It is `time_point::max()` from the moment at which the key is to move until its first pause.
   time_point deadline_of_move = {};
+  start_reason next_start = start_reason::restarted;  // for its next object, if it has bytes
   std::uint32_t deferred_calls = 0;  // whose replies it keeps
 };
 
 /// The place of a key in the schedule of its timers and its idle time.
 struct key_alarm : scheduled_item {
-  key_cell* cell = nullptr;
+  entity_cell* cell = nullptr;
   time_point due = time_point::max();  // under the lock of the cell
 };
 
@@ -69,10 +71,11 @@ enum class key_phase : std::uint8_t {
 ///
 /// Any thread may call its functions as a client. `lock` guards the members that follow it. It is never held while code of
 /// the program runs, or while the last reference to this cell is released.
-struct key_cell final : hosted_client, std::enable_shared_from_this<key_cell> {
-  key_cell(local_keys& keys, std::string&& its_name, std::uint32_t its_hash,
+class entity_cell final : public hosted_client, public std::enable_shared_from_this<entity_cell> {
+ public:
+  entity_cell(local_keys& keys, std::string&& its_name, std::uint32_t its_hash,
            bool was_spawned = false) noexcept;
-  ~key_cell() override;
+  ~entity_cell() override;
 
   [[nodiscard]] error post(any_value&& message, const shared_attributes& attributes,
                            send_mode mode) override;
@@ -88,7 +91,7 @@ struct key_cell final : hosted_client, std::enable_shared_from_this<key_cell> {
   [[nodiscard]] error watch_key(const std::shared_ptr<service_client>& watcher,
                                 const any_value& notice) override;
   void unwatch_key(const std::shared_ptr<service_client>& watcher) override;
-  [[nodiscard]] std::shared_ptr<key_cell> key_in_memory() override { return shared_from_this(); }
+  [[nodiscard]] std::shared_ptr<entity_cell> key_in_memory() override { return shared_from_this(); }
   [[nodiscard]] std::shared_ptr<service_client> shared_self() override {
     return shared_from_this();
   }
@@ -143,7 +146,7 @@ struct key_cell final : hosted_client, std::enable_shared_from_this<key_cell> {
   // run. So no usual message uses what follows. Only the first two need the lock.
   std::unique_ptr<key_life> life;
   std::unique_ptr<key_alarm> alarm;
-  key_cell* next_in_bucket = nullptr;  // belongs to the directory
+  entity_cell* next_in_bucket = nullptr;  // belongs to the directory
   const std::string name;
 
  private:

@@ -5,7 +5,7 @@
 
 namespace troupe::detail {
 
-/// The client of all keys, which takes the key of a call from its routing key. That of one key is its `key_cell`.
+/// The client of all keys, which takes the key of a call from its routing key. That of one key is its `entity_cell`.
 [[nodiscard]] std::shared_ptr<service_client> make_key_client(std::shared_ptr<local_keys> keys);
 
 /// See `service_client::client_of_key`.

@@ -5,7 +5,7 @@
 namespace troupe::detail {
 namespace {
 
-std::vector<std::shared_ptr<key_request>> waiting_remote_calls(const key_cell& cell) {
+std::vector<std::shared_ptr<key_request>> waiting_remote_calls(const entity_cell& cell) {
   std::vector<std::shared_ptr<key_request>> found;
   for (key_message* next = cell.mailbox.first(); next != nullptr; next = next->next) {
     if (next->is_waiting && next->is_call() &&
@@ -19,7 +19,7 @@ std::vector<std::shared_ptr<key_request>> waiting_remote_calls(const key_cell& c
 
 error cleared_key() { return {errc::unavailable, "the node has lost the key"}; }
 
-void apply_off_links(const std::shared_ptr<key_cell>& cell, key_effects& effects) {
+void apply_off_links(const std::shared_ptr<entity_cell>& cell, key_effects& effects) {
   if (!effects.worker && !effects.ended_actor && !effects.rare &&
       effects.destination == key_destination::none)
     return;
@@ -28,7 +28,7 @@ void apply_off_links(const std::shared_ptr<key_cell>& cell, key_effects& effects
   });
 }
 
-void push_command(const std::shared_ptr<key_cell>& cell, key_command command) {
+void push_command(const std::shared_ptr<entity_cell>& cell, key_command command) {
   owned_message message = make_message(message_kind::command, to_any(std::move(command)));
   change_off_links(cell, [&](key_effects& effects) {
     if (!cell->keys().closure()) cell->keys().turns().push(*cell, std::move(message), effects);
@@ -38,7 +38,7 @@ void push_command(const std::shared_ptr<key_cell>& cell, key_command command) {
 bool run_if_idle(local_keys& keys, const std::string& key, const key_command& command) {
   bool is_idle = false;
   std::vector<std::shared_ptr<key_request>> returned;
-  const std::shared_ptr<key_cell> cell = keys.directory().find_or_add(std::string(key));
+  const std::shared_ptr<entity_cell> cell = keys.directory().find_or_add(std::string(key));
   change_off_links(cell, [&](key_effects& effects) {
     is_idle = !cell->is_busy() && !keys.closure();
     if (is_idle) {
@@ -60,7 +60,7 @@ bool run_if_idle(local_keys& keys, const std::string& key, const key_command& co
 }
 
 void free_for_move(local_keys& keys, const std::string& key) {
-  const std::shared_ptr<key_cell> cell = keys.directory().find(key);
+  const std::shared_ptr<entity_cell> cell = keys.directory().find(key);
   if (!cell || keys.setup().cluster->is_own(key)) return;
   change_off_links(cell, [&](key_effects& effects) {
     if (cell->is_stored()) return;
@@ -76,7 +76,7 @@ void free_for_move(local_keys& keys, const std::string& key) {
 
 void run_in_turn(local_keys& keys, const std::string& key, key_command command) {
   owned_message message = make_message(message_kind::command, to_any(std::move(command)));
-  const std::shared_ptr<key_cell> cell = keys.directory().find_or_add(std::string(key));
+  const std::shared_ptr<entity_cell> cell = keys.directory().find_or_add(std::string(key));
   change_off_links(cell, [&](key_effects& effects) {
     if (keys.gate().admits(*cell)) keys.turns().push(*cell, std::move(message), effects);
   });
@@ -87,8 +87,8 @@ void set_key_gate(local_keys& keys, key_gate::rule admits_key) {
 }
 
 void inspect_key(local_keys& keys, const std::string& key,
-                 const std::function<void(const key_cell&)>& read) {
-  const std::shared_ptr<key_cell> cell = keys.directory().find(key);
+                 const std::function<void(const entity_cell&)>& read) {
+  const std::shared_ptr<entity_cell> cell = keys.directory().find(key);
   if (!cell) return;
   const std::lock_guard hold(cell->lock);
   if (cell->exists()) read(*cell);
@@ -97,7 +97,7 @@ void inspect_key(local_keys& keys, const std::string& key,
 void clear_keys(local_keys& keys) { keys.clear(cleared_key(), run_off_links); }
 
 void clear_key(local_keys& keys, const std::string& key) {
-  const std::shared_ptr<key_cell> cell = keys.directory().find(key);
+  const std::shared_ptr<entity_cell> cell = keys.directory().find(key);
   if (!cell) return;
   change_off_links(cell, [&](key_effects& effects) {
     if (!cell->is_stored()) keys.turns().clear(*cell, cleared_key(), effects);

@@ -9,10 +9,10 @@ namespace troupe::detail {
 
 [[nodiscard]] error cleared_key();
 
-void apply_off_links(const std::shared_ptr<key_cell>& cell, key_effects& effects);
+void apply_off_links(const std::shared_ptr<entity_cell>& cell, key_effects& effects);
 /// Calls `change(effects)` under the lock of the cell.
 template <class Change>
-void change_off_links(const std::shared_ptr<key_cell>& cell, const Change& change) {
+void change_off_links(const std::shared_ptr<entity_cell>& cell, const Change& change) {
   key_effects effects;
   {
     const std::lock_guard hold(cell->lock);
@@ -32,14 +32,14 @@ void free_for_move(local_keys& keys, const std::string& key);
 /// key is cleared first.
 void run_in_turn(local_keys& keys, const std::string& key, key_command command);
 /// The same without the gate.
-void push_command(const std::shared_ptr<key_cell>& cell, key_command command);
+void push_command(const std::shared_ptr<entity_cell>& cell, key_command command);
 
 /// From now on only keys that the rule accepts take messages, but those that wait still get their turns.
 void set_key_gate(local_keys& keys, key_gate::rule admits_key);
 
 /// Calls `read` under the lock of the key, if that exists.
 void inspect_key(local_keys& keys, const std::string& key,
-                 const std::function<void(const key_cell&)>& read);
+                 const std::function<void(const entity_cell&)>& read);
 
 /// All keys end. The messages that wait or run get `unavailable`.
 void clear_keys(local_keys& keys);

@@ -20,30 +20,35 @@ struct searched_key {
   std::size_t awaited = 0;  // the index of the one that it waits for
 };
 
-bool awaits_other_keys(const key_cell& cell) {
+bool awaits_other_keys(const entity_cell& cell) {
   const std::lock_guard hold(cell.lock);
   return cell.holder != nullptr && cell.holder->has_awaited_key.load(std::memory_order_relaxed);
 }
 
+// It needs the lock of the key, and a call that has no response yet.
+const std::shared_ptr<const keyed_request>& waiter_of(const key_request& call) {
+  return call.quick != nullptr ? call.quick->waiter : call.awaiting;
+}
+
 /// The requests that wait for this one or for its key. Returns `nullopt` if it does not hold its key.
 std::optional<request_list> waiters_of(const key_request& request) {
-  const key_cell& cell = *request.cell;
+  const entity_cell& cell = *request.cell;
   const std::lock_guard hold(cell.lock);
   if (cell.holder != &request) return std::nullopt;
   request_list waiters;
   const waiting_calls* const calls = cell.mailbox.calls();
   for (mailbox_call* each = calls != nullptr ? calls->list.last() : nullptr;
        each != nullptr && waiters.size() < max_searched_keys; each = calls->list.before(*each)) {
-    if (call_of(*each).awaiting) waiters.push_back(call_of(*each).awaiting);
+    if (waiter_of(call_of(*each))) waiters.push_back(waiter_of(call_of(*each)));
   }
-  if (request.awaiting && request.handler != key_request::progress::responded)
-    waiters.push_back(request.awaiting);
+  if (request.handler != key_request::progress::responded && waiter_of(request))
+    waiters.push_back(waiter_of(request));
   return waiters;
 }
 
 error cycle_from(const std::vector<searched_key>& searched, std::size_t first) {
   const auto name_at = [&](std::size_t index) {
-    const key_cell& cell = *request_of(*searched[index].request).cell;
+    const entity_cell& cell = *request_of(*searched[index].request).cell;
     return concat({cell.keys().name(), " '", cell.name, "'"});
   };
   std::string names = name_at(0);
@@ -58,7 +63,7 @@ error cycle_from(const std::vector<searched_key>& searched, std::size_t first) {
 }
 
 [[gnu::noinline]] error search_cycle(const std::shared_ptr<const keyed_request>& waiter,
-                                     const key_cell& target) {
+                                     const entity_cell& target) {
   std::vector<searched_key> searched{{waiter}};
   std::set<const keyed_request*> seen;
   for (std::size_t index = 0; index < std::min(searched.size(), max_searched_keys); ++index) {
@@ -75,7 +80,7 @@ error cycle_from(const std::vector<searched_key>& searched, std::size_t first) {
 
 }  // namespace
 
-error check_cycle(const std::shared_ptr<const keyed_request>& waiter, const key_cell& target) {
+error check_cycle(const std::shared_ptr<const keyed_request>& waiter, const entity_cell& target) {
   return awaits_other_keys(target) ? search_cycle(waiter, target) : error();
 }
 

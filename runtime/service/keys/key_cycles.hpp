@@ -16,6 +16,6 @@ inline void note_waiter(key_request& call, const std::shared_ptr<const keyed_req
 /// `waiter` has begun to wait for `target`. Returns an error with the names of the keys if the holder of that waits for
 /// `waiter` too. It looks at 1,024 keys at most, and locks them one by one.
 [[nodiscard]] error check_cycle(const std::shared_ptr<const keyed_request>& waiter,
-                                const key_cell& target);
+                                const entity_cell& target);
 
 }  // namespace troupe::detail

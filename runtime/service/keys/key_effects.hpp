@@ -8,7 +8,7 @@ struct key_effects;
 
 /// The content of a message of the kind `command`. It runs in its turn, under the lock of its key.
 struct key_command {
-  std::function<void(key_cell&, key_effects&)> run;
+  std::function<void(entity_cell&, key_effects&)> run;
 };
 
 /// Where a key goes that has a message, once its lock is released.
@@ -33,18 +33,20 @@ struct key_effects {
     std::vector<std::shared_ptr<key_watch>> dormant;
   };
   struct rare_effects {
-    std::shared_ptr<key_cell> cell;  // of the rejections
+    std::shared_ptr<entity_cell> cell;  // of the rejections and the orphans
     std::vector<rejection> rejections;
     std::vector<owned_message> commands;             // that have run
     std::vector<std::unique_ptr<key_extras>> ended;  // Their timers have messages of the program.
     watch_changes watches;
-    std::shared_ptr<key_cell> parked;  // It may take its next step.
+    std::shared_ptr<entity_cell> parked;  // It may take its next step.
+    std::vector<std::shared_ptr<entity_cell>> orphans;  // Their stored parent has left the memory.
     std::shared_ptr<turn> interrupted;
     time_point alarm = time_point::max();
   };
 
   rare_effects& more() { return *(rare ? rare : rare = std::make_unique<rare_effects>()); }
-  void reject(key_cell& cell, owned_message message, error reason) {
+  void ring_by(time_point due) { more().alarm = std::min(more().alarm, due); }
+  void reject(entity_cell& cell, owned_message message, error reason) {
     if (!more().cell) rare->cell = cell.shared_from_this();
     rare->rejections.push_back({std::move(message), std::move(reason)});
   }

@@ -13,7 +13,7 @@ namespace troupe::detail {
 /// earlier rule has admitted.
 class key_gate {
  public:
-  using rule = std::function<bool(const key_cell&, bool may_begin)>;
+  using rule = std::function<bool(const entity_cell&, bool may_begin)>;
 
   /// An empty rule admits no key, as at the start. The rule is called under locks.
   void set(rule admits_key) {
@@ -27,7 +27,7 @@ class key_gate {
     return time < end_.load(std::memory_order_relaxed);
   }
   /// `may_begin` is false for a message that begins no key.
-  [[nodiscard]] bool admits(key_cell& cell, bool may_begin = true) const {
+  [[nodiscard]] bool admits(entity_cell& cell, bool may_begin = true) const {
     if (cell.open_gate == generation_) return true;
     const std::lock_guard hold(lock_);
     if (!rule_ || !rule_(cell, may_begin)) return false;

@@ -8,20 +8,13 @@
 namespace troupe::detail {
 namespace {
 
-any_keyed_worker& object_of(const key_cell& cell) {
+any_keyed_worker& object_of(const entity_cell& cell) {
   return *static_cast<any_keyed_worker*>(cell.worker.get());
-}
-
-// Without ids, as when the node has stopped, its sends are rejected.
-log_context ids_for_hook(service_host& host) {
-  log_context ids;
-  if (const auto permit = host.enter_nested()) host.assign_ids(ids.request, ids.trace);
-  return ids;
 }
 
 /// The program may keep it for any time.
 struct hook_session final : running_session {
-  hook_session(const key_cell& cell, std::shared_ptr<worker_scope> its_scope)
+  hook_session(const entity_cell& cell, std::shared_ptr<worker_scope> its_scope)
       : running_session(cell.keys().setup().runners),
         name(cell.name),
         kept_scope(std::move(its_scope)) {
@@ -37,7 +30,7 @@ struct hook_session final : running_session {
 /// The context of one hook. It may run within a handler of another key, if its own service has ended.
 class hook_run {
  public:
-  hook_run(key_cell& cell, const std::shared_ptr<task_scope>& scope)
+  hook_run(entity_cell& cell, const std::shared_ptr<task_scope>& scope)
       : client_(cell.shared_from_this()),
         session_(std::make_shared<hook_session>(cell, scope)),
         call_{ids_for_hook(cell.host()), scope->traces.get()},
@@ -52,10 +45,9 @@ class hook_run {
 
   [[nodiscard]] call_context& context() noexcept { return context_; }
   /// Throws if the hook has used an outbox.
-  [[nodiscard]] key_session& outcome() const {
+  void check_outbox() const {
     if (const error problem = check_no_outbox(session_->sends))
       throw std::logic_error(problem.text);
-    return *session_;
   }
 
  private:
@@ -68,6 +60,13 @@ class hook_run {
 };
 
 }  // namespace
+
+log_context ids_for_hook(service_host& host) {
+  if (call_of_thread != nullptr && call_of_thread->ids.request) return call_of_thread->ids;
+  log_context ids;
+  if (const auto permit = host.enter_nested()) host.assign_ids(ids.request, ids.trace);
+  return ids;
+}
 
 key_end key_end::by_exception() {
   const std::exception_ptr thrown = std::current_exception();
@@ -82,24 +81,16 @@ void log_exception(const local_keys& keys, const char* source) {
       {{"service", keys.name()}, {"in", source}, {"reason", text_of(std::current_exception())}});
 }
 
-std::optional<key_end> start_object(key_cell& cell, std::uint64_t restarts,
-                                    const std::shared_ptr<task_scope>& scope,
-                                    key_timers& timers) try {
-  const key_setup& setup = cell.keys().setup();
+std::optional<key_end> make_object(entity_cell& cell) try {
   if (!cell.worker)
-    cell.worker = cell.is_spawned ? cell.life->make() : setup.runners.make(cell.name);
-  if (!setup.worker().has_start_hook) return std::nullopt;
-  hook_run run(cell, scope);
-  object_of(cell).start({restarts}, run.context());
-  if (run.outcome().is_erased) return key_end{end_reason::finished};
-  timers.swap(run.outcome().timers);
+    cell.worker = cell.is_spawned ? cell.life->make() : cell.keys().setup().runners.make(cell.name);
   return std::nullopt;
 } catch (...) {
-  log_exception(cell.keys(), cell.worker ? "start hook" : "constructor");
+  log_exception(cell.keys(), "constructor");
   return key_end::by_exception();
 }
 
-void run_end_hook(key_cell& cell, const std::optional<std::string>& bytes, const actor_end& event,
+void run_end_hook(entity_cell& cell, const std::optional<std::string>& bytes, const actor_end& event,
                   const std::shared_ptr<task_scope>& scope) try {
   if (!cell.worker && bytes) {
     cell.worker = cell.keys().setup().runners.make(cell.name);
@@ -108,7 +99,7 @@ void run_end_hook(key_cell& cell, const std::optional<std::string>& bytes, const
   if (!cell.worker) return;
   hook_run run(cell, scope);
   object_of(cell).end(event, run.context());
-  std::ignore = run.outcome();
+  run.check_outbox();
 } catch (...) {
   log_exception(cell.keys(), "end hook");
 }

@@ -43,15 +43,15 @@ struct key_restarts {
 
 /// The watches of one watcher, by the hash and the address of the watched key.
 using own_watches =
-    std::multimap<std::pair<std::uint32_t, const key_cell*>, std::shared_ptr<key_watch>>;
+    std::multimap<std::pair<std::uint32_t, const entity_cell*>, std::shared_ptr<key_watch>>;
 
 /// What a key has if it was spawned, has children, watches others, or is between two objects. See `key_supervisor`.
 /// The lock of its cell guards it, and that of the parent guards the links to its siblings.
 struct key_life {
-  explicit key_life(key_cell& its_cell) noexcept : cell(its_cell) {}
+  explicit key_life(entity_cell& its_cell) noexcept : cell(its_cell) {}
 
-  key_cell& cell;
-  std::shared_ptr<key_cell> parent;
+  entity_cell& cell;
+  std::shared_ptr<entity_cell> parent;
   key_life* next_sibling = nullptr;
   key_life* previous_sibling = nullptr;
   linked_list<key_life, &key_life::next_sibling, &key_life::previous_sibling> children;

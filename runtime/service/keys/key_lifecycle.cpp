@@ -16,16 +16,26 @@ time_point next_run(const key_timers::value_type& named) {
   return std::max(named.second.due, named.second.retry);
 }
 
-key_timers::iterator first_timer(key_cell& cell) {
+key_timers::iterator first_timer(entity_cell& cell) {
   return std::ranges::min_element(cell.extras->timers, {}, next_run);
 }
 
-end_reason reason_of_rest(const key_cell& cell) {
+end_reason reason_of_rest(const entity_cell& cell) {
   return cell.is_alive ? end_reason::expired : end_reason::absent;
 }
 
+// Such an entity equals a new one, and nothing depends on it.
+bool is_vacant(const entity_cell& cell, const key_state& state) {
+  const key_life* const life = cell.life.get();
+  return state.is_unchanged && state.timers.empty() && !(state.output && state.output->has_watch) &&
+         !cell.keys().setup().worker().has_end_hook &&
+         (!cell.extras || cell.extras->watches.empty()) &&
+         (life == nullptr ||
+          (life->children.first() == nullptr && (!life->watches || life->watches->empty())));
+}
+
 // The cluster ends a stored key, and says when its due timer runs.
-bool is_left_to_cluster(const key_cell& cell) {
+bool is_left_to_cluster(const entity_cell& cell) {
   return cell.is_stored() && (cell.awaits_timer || !cell.has_timers());
 }
 
@@ -49,13 +59,13 @@ key_lifecycle::key_lifecycle(std::string service, const key_setup& setup, servic
                     concat({"the service '", service_, "' has as many keys as max_keys allows"})});
 }
 
-void key_lifecycle::begin(key_cell& cell) noexcept {
+void key_lifecycle::begin(entity_cell& cell) noexcept {
   if (cell.is_alive || cell.is_paused) return;
   cell.is_alive = true;
   alive_.add(pool_thread_index(system_), 1);
 }
 
-void key_lifecycle::lend(key_cell& cell, key_state& state) {
+void key_lifecycle::lend(entity_cell& cell, key_state& state) {
   begin(cell);
   state.worker.swap(cell.worker);
   if (!cell.extras) return;
@@ -64,9 +74,10 @@ void key_lifecycle::lend(key_cell& cell, key_state& state) {
   if (!cell.extras->timers.empty()) state.timers = cell.extras->timers;
 }
 
-void key_lifecycle::store(key_cell& cell, key_state& state, const key_end& loss,
+void key_lifecycle::store(entity_cell& cell, key_state& state, const key_end& loss,
                           key_effects& effects) {
   const bool has_failed = loss.problem != nullptr;
+  if (setup_.saves() && !cell.has_bytes() && is_vacant(cell, state)) return end(cell, {}, effects);
   if (state.is_erased || has_failed ||
       !(setup_.saves() ? state.bytes.has_value() : state.worker != nullptr)) {
     if (!setup_.saves()) cell.worker.swap(state.worker);
@@ -77,22 +88,27 @@ void key_lifecycle::store(key_cell& cell, key_state& state, const key_end& loss,
   if (!setup_.saves() && state.timers.empty()) return;
   cell.more().bytes.swap(state.bytes);
   cell.extras->timers.swap(state.timers);
+  cell.extras->next_start = start_reason::restarted;
 }
 
-[[gnu::noinline]] void key_lifecycle::end(key_cell& cell, const key_end& reason,
+[[gnu::noinline]] void key_lifecycle::end(entity_cell& cell, const key_end& reason,
                                           key_effects& effects) {
   key_supervisor& supervisor = cell.keys().supervisor();
   supervisor.is_for(cell) ? supervisor.end(cell, reason, effects) : release(cell, reason, effects);
 }
 
-void key_lifecycle::release(key_cell& cell, const key_end& reason, key_effects& effects) {
+void key_lifecycle::release(entity_cell& cell, const key_end& reason, key_effects& effects) {
   if (std::exchange(cell.is_alive, false) && !cell.is_stored())
     alive_.add(pool_thread_index(system_), -1);
   if (cell.phase != key_phase::running && cell.worker) effects.worker = std::move(cell.worker);
+  if (cell.life && cell.life->children.first() != nullptr) {
+    effects.more().cell = cell.shared_from_this();
+    effects.rare->orphans = key_supervisor::children_of(cell);
+  }
   if (cell.extras || cell.alarm) end_extras(cell, reason, effects);
 }
 
-void key_lifecycle::forget_object(key_cell& cell, const key_end& reason, key_effects& effects) {
+void key_lifecycle::forget_object(entity_cell& cell, const key_end& reason, key_effects& effects) {
   watch_list kept;
   if (cell.extras) {
     watch_list& all = cell.extras->watches;
@@ -105,7 +121,7 @@ void key_lifecycle::forget_object(key_cell& cell, const key_end& reason, key_eff
   if (!kept.empty()) cell.more().watches.swap(kept);
 }
 
-[[gnu::noinline]] void key_lifecycle::end_extras(key_cell& cell, const key_end& reason,
+[[gnu::noinline]] void key_lifecycle::end_extras(entity_cell& cell, const key_end& reason,
                                                  key_effects& effects) {
   if (cell.alarm) {
     alarm_shard& shard = shard_of(cell);
@@ -122,7 +138,7 @@ void key_lifecycle::forget_object(key_cell& cell, const key_end& reason, key_eff
   if (deferred_calls > 0) cell.more().deferred_calls = deferred_calls;
 }
 
-[[gnu::noinline]] void key_lifecycle::rest(key_cell& cell, key_effects& effects) {
+[[gnu::noinline]] void key_lifecycle::rest(entity_cell& cell, key_effects& effects) {
   if (is_left_to_cluster(cell)) return;
   if (cell.has_timers()) {
     const time_point due = next_run(*first_timer(cell));
@@ -145,13 +161,13 @@ void key_lifecycle::forget_object(key_cell& cell, const key_end& reason, key_eff
   if (cell.listed_in == 0 && cell.self) effects.pin = std::move(cell.self);
 }
 
-[[gnu::noinline]] key_timers::value_type* key_lifecycle::due_timer(key_cell& cell) const {
+[[gnu::noinline]] key_timers::value_type* key_lifecycle::due_timer(entity_cell& cell) const {
   if (!cell.has_timers()) return nullptr;
   const auto first = first_timer(cell);
   return next_run(*first) <= host_.now() ? &*first : nullptr;
 }
 
-bool key_lifecycle::retry_timer(key_cell& cell, const error& problem, time_point now) const {
+bool key_lifecycle::retry_timer(entity_cell& cell, const error& problem, time_point now) const {
   using namespace std::chrono_literals;
   const auto first = first_timer(cell);
   key_timer& timer = first->second;
@@ -168,7 +184,7 @@ bool key_lifecycle::retry_timer(key_cell& cell, const error& problem, time_point
   return false;
 }
 
-std::shared_ptr<void> key_lifecycle::lend_to_lane(key_cell& cell, const void* lane, time_point now,
+std::shared_ptr<void> key_lifecycle::lend_to_lane(entity_cell& cell, const void* lane, time_point now,
                                                   key_effects& effects) {
   cell.phase = key_phase::held;
   cell.extras->borrower = lane;
@@ -177,25 +193,26 @@ std::shared_ptr<void> key_lifecycle::lend_to_lane(key_cell& cell, const void* la
   return std::move(cell.worker);
 }
 
-bool key_lifecycle::ends_late_borrow(key_cell& cell, time_point now, key_effects& effects) {
+bool key_lifecycle::ends_late_borrow(entity_cell& cell, time_point now, key_effects& effects) {
   if (!cell.extras || cell.extras->borrower == nullptr) return false;
   const time_point deadline = cell.used + cell.send_time();
   if (now < deadline) set_alarm(cell, deadline, effects);
   return now >= deadline && std::exchange(cell.extras->borrower, nullptr) != nullptr;
 }
 
-void key_lifecycle::set_alarm(key_cell& cell, time_point due, key_effects& effects) {
+void key_lifecycle::set_alarm(entity_cell& cell, time_point due, key_effects& effects) {
   if (!cell.alarm) cell.alarm = std::make_unique<key_alarm>(key_alarm{{}, &cell});
   if (cell.alarm->due <= due) return;
-  cell.alarm->due = effects.more().alarm = due;
+  cell.alarm->due = due;
+  effects.ring_by(due);
   alarm_shard& shard = shard_of(cell);
   const std::lock_guard hold(shard.lock);
   shard.schedule.set(*cell.alarm, due);
 }
 
-std::vector<std::shared_ptr<key_cell>> key_lifecycle::take_due(time_point now) {
+std::vector<std::shared_ptr<entity_cell>> key_lifecycle::take_due(time_point now) {
   constexpr std::size_t max_keys_of_shard = 256;  // Other actors need the thread too.
-  std::vector<std::pair<time_point, std::shared_ptr<key_cell>>> due;
+  std::vector<std::pair<time_point, std::shared_ptr<entity_cell>>> due;
   for (alarm_shard& shard : alarms_) {
     const std::lock_guard hold(shard.lock);
     for (std::size_t count = 0; count < max_keys_of_shard; ++count) {
@@ -206,7 +223,7 @@ std::vector<std::shared_ptr<key_cell>> key_lifecycle::take_due(time_point now) {
     }
   }
   std::ranges::stable_sort(due, {}, [](const auto& entry) { return entry.first; });
-  std::vector<std::shared_ptr<key_cell>> cells;
+  std::vector<std::shared_ptr<entity_cell>> cells;
   cells.reserve(due.size());
   for (auto& entry : due) cells.push_back(std::move(entry.second));
   return cells;

@@ -23,37 +23,37 @@ class key_lifecycle {
   [[nodiscard]] bool has_room() const noexcept { return alive_.is_below(setup_.options.max_keys); }
   [[nodiscard]] error no_room() const;
   /// Whether such a message may begin a key that is not alive.
-  [[nodiscard]] bool may_begin(const key_cell& cell, message_kind kind) const noexcept {
+  [[nodiscard]] bool may_begin(const entity_cell& cell, message_kind kind) const noexcept {
     return kind != message_kind::notice && !(cell.is_cleared || cell.is_paused || cell.is_closed) &&
            has_room();
   }
   [[nodiscard]] error reason_not_to_begin(message_kind kind) const;
-  void begin(key_cell& cell) noexcept;
+  void begin(entity_cell& cell) noexcept;
   /// The worker leaves with the state, so one that fails or is late is never used again. What is saved stays here too.
-  void lend(key_cell& cell, key_state& state);
+  void lend(entity_cell& cell, key_state& state);
   /// For one send to a running key with saved bytes. Returns its worker. The alarm of the key takes it back if that takes too long.
-  [[nodiscard]] std::shared_ptr<void> lend_to_lane(key_cell& cell, const void* lane, time_point now,
+  [[nodiscard]] std::shared_ptr<void> lend_to_lane(entity_cell& cell, const void* lane, time_point now,
                                                    key_effects& effects);
   /// When the alarm of a key has rung. After true, the key is free.
-  [[nodiscard]] bool ends_late_borrow(key_cell& cell, time_point now, key_effects& effects);
+  [[nodiscard]] bool ends_late_borrow(entity_cell& cell, time_point now, key_effects& effects);
   /// Exchanges the two states. The key ends if it is erased. It ends for `loss` if that has a problem, or if it has no state.
-  void store(key_cell& cell, key_state& state, const key_end& loss, key_effects& effects);
+  void store(entity_cell& cell, key_state& state, const key_end& loss, key_effects& effects);
   /// The object of the key ends. Unless `key_supervisor` pauses the key, this is `release`.
-  void end(key_cell& cell, const key_end& reason, key_effects& effects);
+  void end(entity_cell& cell, const key_end& reason, key_effects& effects);
   /// The key loses all but its messages, and its watchers are notified.
-  void release(key_cell& cell, const key_end& reason, key_effects& effects);
+  void release(entity_cell& cell, const key_end& reason, key_effects& effects);
   /// The same before a restart, which links and the watchers of a spawned actor do not notice.
-  void forget_object(key_cell& cell, const key_end& reason, key_effects& effects);
+  void forget_object(entity_cell& cell, const key_end& reason, key_effects& effects);
   /// For an idle key: sets its alarm, or ends it and lets go of the cell.
-  void rest(key_cell& cell, key_effects& effects);
+  void rest(entity_cell& cell, key_effects& effects);
 
   /// The earliest timer of the key if it is due, and else null.
-  [[nodiscard]] key_timers::value_type* due_timer(key_cell& cell) const;
+  [[nodiscard]] key_timers::value_type* due_timer(entity_cell& cell) const;
   /// After a failure of that timer. Returns false if it is a lost message.
-  [[nodiscard]] bool retry_timer(key_cell& cell, const error& problem, time_point now) const;
-  void set_alarm(key_cell& cell, time_point due, key_effects& effects);
+  [[nodiscard]] bool retry_timer(entity_cell& cell, const error& problem, time_point now) const;
+  void set_alarm(entity_cell& cell, time_point due, key_effects& effects);
   /// Takes a bounded number of keys whose alarms are due out of the schedule, the earliest first.
-  [[nodiscard]] std::vector<std::shared_ptr<key_cell>> take_due(time_point now);
+  [[nodiscard]] std::vector<std::shared_ptr<entity_cell>> take_due(time_point now);
   [[nodiscard]] time_point next_alarm() const;
 
  private:
@@ -62,10 +62,10 @@ class key_lifecycle {
     timer_schedule<key_alarm> schedule;
   };
 
-  [[nodiscard]] alarm_shard& shard_of(const key_cell& cell) noexcept {
+  [[nodiscard]] alarm_shard& shard_of(const entity_cell& cell) noexcept {
     return alarms_[cell.hash % alarms_.size()];
   }
-  void end_extras(key_cell& cell, const key_end& reason, key_effects& effects);
+  void end_extras(entity_cell& cell, const key_end& reason, key_effects& effects);
 
   const std::string service_;
   const key_setup& setup_;

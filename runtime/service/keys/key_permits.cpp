@@ -13,7 +13,7 @@ namespace {
 thread_local const key_permits* permits_of_thread = nullptr;
 
 // An operator may hold a breaker open for ever, while the other members wait for a key that moves.
-time_point deadline_of_move(const key_cell& cell, time_point now) {
+time_point deadline_of_move(const entity_cell& cell, time_point now) {
   constexpr duration max_delay = std::chrono::seconds(5);
   if (!cell.extras || cell.extras->deadline_of_move == time_point()) return time_point::max();
   time_point& deadline = cell.extras->deadline_of_move;
@@ -39,7 +39,7 @@ key_permits::key_permits(local_keys& keys, const service_options& options)
                 std::max(options.waiting_limit, options.worker_count())},
       of_awaited_{max_active_messages(options), SIZE_MAX} {}
 
-permit_window* key_permits::window_for(const key_cell& cell) {
+permit_window* key_permits::window_for(const entity_cell& cell) {
   const key_message* const first = cell.mailbox.first();
   if (first == nullptr || first->kind == message_kind::command) return nullptr;
   const waiting_calls* const calls = cell.mailbox.calls();
@@ -97,7 +97,7 @@ bool key_permits::request_for_next_key() {
 }
 
 // A key that needs another window is listed again, in the queue of that one.
-bool key_permits::request_first(key_cell& cell, cell_lock& hold, permit_window* reserved) {
+bool key_permits::request_first(entity_cell& cell, cell_lock& hold, permit_window* reserved) {
   permit_window* const window = window_for(cell);
   const time_point now = keys_.now();
   key_effects effects;
@@ -111,12 +111,12 @@ bool key_permits::request_first(key_cell& cell, cell_lock& hold, permit_window* 
   return window != nullptr;
 }
 
-void key_permits::request_for_call(key_cell& cell) {
+void key_permits::request_for_call(entity_cell& cell) {
   cell_lock hold(cell.lock);
   request_first(cell, hold, nullptr);
 }
 
-bool key_permits::take_ready_call(key_cell& cell, const key_request* wanted, time_point latest) {
+bool key_permits::take_ready_call(entity_cell& cell, const key_request* wanted, time_point latest) {
   cell_lock hold(cell.lock);
   key_message* const first = cell.mailbox.first();
   if (cell.phase != key_phase::ready || first == nullptr || !first->is_call() ||
@@ -128,7 +128,7 @@ bool key_permits::take_ready_call(key_cell& cell, const key_request* wanted, tim
   return true;
 }
 
-void key_permits::request(key_cell& cell, owned_message message, time_point now) {
+void key_permits::request(entity_cell& cell, owned_message message, time_point now) {
   permit_window* window = message->is_send() ? &of_sends_ : nullptr;
   {
     const std::lock_guard hold(cell.lock);
@@ -143,7 +143,7 @@ void key_permits::request(key_cell& cell, owned_message message, time_point now)
   route(cell, std::move(message), window, now);
 }
 
-void key_permits::route(key_cell& cell, owned_message message, permit_window* reserved,
+void key_permits::route(entity_cell& cell, owned_message message, permit_window* reserved,
                         time_point now) {
   const std::shared_ptr<key_request> request =
       keys_.requests().record_of(cell, std::move(message), now);
@@ -188,7 +188,7 @@ bool pass_breaker(key_request& request, std::uint32_t service) {
   return std::exchange(request.origin.waiting.front(), service) != service || was_answer;
 }
 
-bool belongs_elsewhere(const key_cell& cell, const key_cluster* cluster) {
+bool belongs_elsewhere(const entity_cell& cell, const key_cluster* cluster) {
   return cluster != nullptr && !cluster->is_own(cell.name);
 }
 
@@ -198,7 +198,7 @@ bool belongs_elsewhere(const key_cell& cell, const key_cluster* cluster) {
   using namespace std::chrono_literals;
   const bool is_repeated = may_repeat_own_message(request, problem);
   if (!request.is_send() || !may_wait_after(problem, is_repeated)) return false;
-  key_cell& cell = *request.cell;
+  entity_cell& cell = *request.cell;
   const time_point now = keys_.now();
   const bool is_held_by_breaker = is_caused_by(failure_cause::breaker, problem);
   const key_cluster* const cluster = keys_.setup().cluster.get();

@@ -32,12 +32,12 @@ class key_permits {
   /// Asks for the keys in the shared queue, as long as permits are needed and the windows have room.
   void request_for_ready_keys();
   /// For a running key whose first message is a call that needs no window.
-  void request_for_call(key_cell& cell);
+  void request_for_call(entity_cell& cell);
   /// For a message that a lane has taken, and cannot begin.
-  void request(key_cell& cell, owned_message message, time_point now);
+  void request(entity_cell& cell, owned_message message, time_point now);
   /// Asks for the first message of a ready key if that is a call which was sent before `latest`. Unless `wanted` is null,
   /// it must be that call, and have found its key idle. Returns whether it has.
-  bool take_ready_call(key_cell& cell, const key_request* wanted, time_point latest);
+  bool take_ready_call(entity_cell& cell, const key_request* wanted, time_point latest);
 
   /// The handler responds later.
   void suspend(key_request& request);
@@ -54,10 +54,10 @@ class key_permits {
  private:
   /// Returns false if no ready key has room in its window.
   [[nodiscard]] bool request_for_next_key();
-  [[nodiscard]] permit_window* window_for(const key_cell& cell);
+  [[nodiscard]] permit_window* window_for(const entity_cell& cell);
   /// Releases the lock. `reserved` may be null. Returns whether its place was used.
-  bool request_first(key_cell& cell, cell_lock& hold, permit_window* reserved);
-  void route(key_cell& cell, owned_message message, permit_window* reserved, time_point now);
+  bool request_first(entity_cell& cell, cell_lock& hold, permit_window* reserved);
+  void route(entity_cell& cell, owned_message message, permit_window* reserved, time_point now);
   /// These two need the lock.
   void occupy(permit_window& window);
   void deactivate(key_request& request);

@@ -11,8 +11,9 @@
 
 namespace troupe::detail {
 
-struct key_cell;
+class entity_cell;
 struct permit_window;
+struct quick_call;
 
 using key_callback = std::move_only_function<void(any_result)>;
 
@@ -53,7 +54,7 @@ struct key_request : keyed_request, mailbox_call, scheduled_item {
     if (timed == timing::none && now - start < max_error) start = now;
   }
 
-  std::shared_ptr<key_cell> cell;
+  std::shared_ptr<entity_cell> cell;
   std::shared_ptr<key_request> self;  // until its caller has the response
   call_origin origin;
   time_point start;  // of its turn: from then on it has waited only for a worker
@@ -62,9 +63,13 @@ struct key_request : keyed_request, mailbox_call, scheduled_item {
   key_callback done;  // empty if `is_awaited`
   any_value response;
   std::shared_ptr<const keyed_request> awaiting;  // the request of a key that waits for it
+  const quick_call* quick = nullptr;  // that it is the record of, until its response
   std::unique_ptr<cancellation> on_cancel;
 
-  std::unique_ptr<unconfirmed_state> unconfirmed;  // see `output_gate`
+  // See `turn_output`.
+  std::shared_ptr<output_gate> gate;
+  std::uint64_t uncommitted_version = 0;
+  start_reason next_start = start_reason::created;  // for an object that its turn makes
 
   // For an attempt that a lane has begun.
   const std::string* worker = nullptr;             // its path

@@ -17,8 +17,7 @@ using progress = key_request::progress;
 error cancelled_call() { return {errc::cancelled, "the call was cancelled"}; }
 
 call_origin origin_of_send(message_kind kind) noexcept {
-  return {.source =
-              kind == message_kind::timer ? call_origin::kind::timer : call_origin::kind::send};
+  return {.source = kind >= message_kind::start ? call_origin::kind::timer : call_origin::kind::send};
 }
 
 /// For one in `lane_timing::mean_gap`. No simulation gets here, since it has no hot lanes.
@@ -55,7 +54,7 @@ error check_late_response(const key_request& request) {
 // For a timer that has failed. It needs the lock of the key.
 bool retries_timer(local_keys& keys, const key_request& request, const error& problem,
                    time_point now) {
-  key_cell& cell = *request.cell;
+  entity_cell& cell = *request.cell;
   return cell.holder == &request ? keys.lifecycle().retry_timer(cell, problem, now)
                                  : keys.setup().cluster != nullptr;
 }
@@ -72,9 +71,8 @@ void report_failed_attempt(const key_request& request, const error& problem, key
 [[gnu::noinline]] bool begin_stored_turn(key_request& request) {
   const key_extras& extras = *request.cell->extras;
   request.is_stored = true;
-  if (const auto& gate = extras.committer->gate; gate && gate->holds(extras.version))
-    request.unconfirmed =
-        std::make_unique<unconfirmed_state>(unconfirmed_state{gate, extras.version});
+  request.gate = {extras.committer, &extras.committer->gate};
+  if (extras.committer->is_pipelined) request.uncommitted_version = extras.version;
   return extras.bytes || request.is_timer ||
          !envelope_of<remote_request>(request.request)->needs_state();
 }
@@ -86,7 +84,7 @@ inline bool begin_turn(key_request& request) {
 /// The key stays as it is, and waits for its cluster.
 [[gnu::noinline]] void end_stored_turn(key_request& request, const error& problem,
                                        key_state* changed, time_point now) {
-  key_cell& cell = *request.cell;
+  entity_cell& cell = *request.cell;
   if (request.is_timer && problem) cell.keys().setup().cluster->report(cell.name, problem);
   const std::lock_guard hold(cell.lock);
   if (cell.holder != &request) return;
@@ -94,13 +92,15 @@ inline bool begin_turn(key_request& request) {
   cell.phase = key_phase::committing;
   cell.used = request.start;
   cell.extras->busy_time += now - request.start;
+  if (changed != nullptr) cell.extras->next_start = start_reason::restarted;
+  if (changed != nullptr && changed->output) changed->output->await_commit();
   if (request.is_timer) return cell.extras->committer->end_timer(problem, changed, true);
   envelope_of<remote_request>(request.request)->take_turn(changed);
 }
 
 // A timer or a notice whose actor was stopped before its handler began ends like those in the mailbox.
 bool is_unneeded(const key_request& request, const error& problem) {
-  const key_cell& cell = *request.cell;
+  const entity_cell& cell = *request.cell;
   if (request.is_call() || request.kind == message_kind::send) return false;
   const bool has_begun = cell.keys().setup().saves()
                              ? problem.may_have_run && problem.code != errc::unavailable
@@ -169,7 +169,7 @@ inline bool key_requests::submit(key_request& call,
   if (call.attributes && call.attributes->cancel.stop_possible()) watch_cancellation(call);
   if (waiter) note_waiter(call, waiter);
   watch_deadline(call);
-  key_cell& cell = *call.cell;
+  entity_cell& cell = *call.cell;
   if (!keys_.turns().try_accept(cell, call, call.kind, false)) {
     owned_message message(&call);
     outcome = keys_.turns().accept(cell, message, false, problem);
@@ -191,7 +191,7 @@ inline bool key_requests::submit(key_request& call,
   if (keys_.setup().cluster) keys_.setup().cluster->report_wait(*call.cell, *waiter);
 }
 
-[[gnu::hot]] delivery key_requests::call(key_cell& cell, outgoing_request& request,
+[[gnu::hot]] delivery key_requests::call(entity_cell& cell, outgoing_request& request,
                                          key_callback& done, error& problem) {
   const key_lifetime* const session = std::exchange(awaiting_key::of_thread, nullptr);
   const std::shared_ptr<const keyed_request>& waiter = request_of_session(session);
@@ -219,11 +219,12 @@ inline bool key_requests::submit(key_request& call,
   return outcome;
 }
 
-inline void key_requests::set_times(key_request& call, const task_frame& frame) const {
+inline void key_requests::set_times(key_request& call, const task_frame& frame,
+                                    bool is_sample) const {
   call.deadline = frame.context().deadline();
   const loop* const near = keys_.scheduler().near();
   const bool samples = near != nullptr && keys_.scheduler().samples() && !frame.max_time;
-  if (samples && !draws_sample()) {
+  if (samples && !is_sample) {
     call.timed = key_request::timing::none;
     call.sent = near->now();
     return;
@@ -235,22 +236,34 @@ inline void key_requests::set_times(key_request& call, const task_frame& frame) 
 }
 
 [[gnu::hot, gnu::flatten]] std::shared_ptr<suspension::state> key_requests::await(
-    std::shared_ptr<key_cell>&& cell, any_value&& request, shared_attributes&& attributes,
-    task_frame& frame) {
+    entity_cell& cell, planned_call& plan, task_frame& frame) {
+  const loop* const near = keys_.scheduler().near();
+  const bool is_sample = near != nullptr && draws_sample();
+  if (near != nullptr && !is_sample && keys_.scheduler().takes_quick_calls()) [[likely]] {
+    if (std::shared_ptr<suspension::state> wait = quick_call::send(cell, plan, frame, near->now()))
+      return wait;
+  }
+  return await_with_record(cell, plan, frame, is_sample);
+}
+
+[[gnu::noinline, gnu::flatten]] std::shared_ptr<suspension::state> key_requests::await_with_record(
+    entity_cell& cell, planned_call& plan, task_frame& frame, bool is_sample) {
   const call_context& context = frame.context();
+  shared_attributes attributes = context.nested_attributes();
+  if (attributes != context.scope()->as_caller && check_attributes(attributes)) return nullptr;
   const call_origin origin = context.nested_origin(true);
   auto call = make_transient<awaited_request>(kind_of_call(origin),
                                               log_context{context.id(), context.trace()}, frame);
-  call->name = &cell->name;
+  call->name = &cell.name;
   call->attributes.swap(attributes);
-  call->request.swap(request);
-  call->cell.swap(cell);
+  call->request.swap(plan.request);
+  call->cell = {std::move(plan.client), &cell};
   call->self = call;
   call->origin = origin;
   call->scope = context.scope();
   call->open_request_key = context.open_request_key();
   if (auto* const open = call->scope->awaited_calls) open->fetch_add(1, std::memory_order_relaxed);
-  set_times(*call, frame);
+  set_times(*call, frame, is_sample);
   delivery outcome = delivery::accepted;
   error problem;
   if (!submit(*call, request_of_session(context.key().get()), outcome, problem))
@@ -285,9 +298,9 @@ inline std::shared_ptr<key_request> key_requests::release(key_request& request) 
   return std::move(request.self);
 }
 
-[[gnu::noinline]] void key_requests::reject(const key_cell& cell, owned_message message,
+[[gnu::noinline]] void key_requests::reject(const entity_cell& cell, owned_message message,
                                             const error& reason) {
-  if (message->kind == message_kind::command) return;
+  if (message->kind == message_kind::command || message->kind == message_kind::start) return;
   if (message->is_send()) {
     note_rejection(cell, nullptr, origin_of_send(message->kind), reason);
     return cell.losses()->count(reason);
@@ -299,16 +312,82 @@ inline std::shared_ptr<key_request> key_requests::release(key_request& request) 
   release(call);
 }
 
-std::shared_ptr<key_request> key_requests::record_of(key_cell& cell, owned_message message,
+std::shared_ptr<key_request> key_requests::record_of(quick_call& quick) {
+  auto call = make_transient<key_request>(kind_of_call(quick.origin), quick.ids, quick.attributes);
+  call->name = &quick.cell->name;
+  call->request = quick.request;
+  call->cell = quick.cell;
+  call->self = call;
+  call->quick = &quick;
+  call->done = [&quick](any_result&& response) { quick.respond(std::move(response)); };
+  call->origin = quick.origin;
+  call->origin.is_admitted = call->kind == message_kind::admitted_call;
+  call->sent = call->start = quick.sent;
+  call->deadline = quick.deadline;
+  call->timed = key_request::timing::none;
+  deadlines_.add(*call, keys_.thread());
+  return call;
+}
+
+void key_requests::review(quick_call& quick, const std::shared_ptr<const keyed_request>& waiter) {
+  entity_cell& cell = *quick.cell;
+  key_effects effects;
+  cell_lock hold(cell.lock);
+  quick.waiter = waiter;
+  if (quick.is_in_mailbox) {
+    keys_.turns().record(cell, quick, effects);
+    keys_.turns().hasten(cell, effects);
+  }
+  const std::shared_ptr<key_request> call = quick.record.lock();
+  hold.unlock();
+  keys_.turns().apply(cell, effects);
+  if (call) check_accepted(*call, waiter);
+}
+
+// The handler refers to the content of a send, so that stays in its message.
+std::shared_ptr<key_request> key_requests::record_of_running(entity_cell& cell,
+                                                             key_message& message,
+                                                             time_point start) {
+  if (message.kind == message_kind::quick_call) {
+    std::shared_ptr<key_request> call = record_of(static_cast<quick_call&>(message));
+    keys_.ring_by(call->deadline);
+    return call;
+  }
+  const auto free_message = [&message](const void* /*content*/) { message_deleter()(&message); };
+  return record_of_send(cell, message, {content_of(message), free_message}, start);
+}
+
+// A key that was cleared meanwhile goes on without the request.
+void key_requests::take_running_key(key_request& request) {
+  entity_cell& cell = *request.cell;
+  count_as_open(request);
+  request.took_key = request.has_state = true;
+  request.handler = progress::begun;
+  cell.lock.lock();
+  request.state.worker.swap(cell.worker);
+  if (cell.is_cleared) return keys_.turns().leave(cell);
+  cell.phase = key_phase::held;
+  cell.holder = &request;
+  cell.lock.unlock();
+}
+
+std::shared_ptr<key_request> key_requests::record_of(entity_cell& cell, owned_message message,
                                                      time_point now) {
   if (message->is_call()) return call_of(*message.release()).self;
-  auto request = make_transient<key_request>(message->kind, message->ids, message->attributes);
+  return record_of_send(cell, *message, message->operations->share(storage_of(*message)), now);
+}
+
+std::shared_ptr<key_request> key_requests::record_of_send(entity_cell& cell,
+                                                          const key_message& message,
+                                                          any_value&& content, time_point now) {
+  auto request = make_transient<key_request>(message.kind, message.ids, message.attributes);
   request->name = &cell.name;
-  request->request = message->operations->share(storage_of(*message));
+  request->request = std::move(content);
   request->cell = cell.shared_from_this();
   request->self = request;
-  request->origin = origin_of_send(message->kind);
-  request->is_timer = message->kind == message_kind::timer;
+  request->origin = origin_of_send(message.kind);
+  request->is_timer = message.kind == message_kind::timer;
+  request->is_start = message.kind == message_kind::start;
   request->sent = request->start = now;
   const key_cluster* const cluster = request->is_timer ? keys_.setup().cluster.get() : nullptr;
   request->deadline =
@@ -317,7 +396,7 @@ std::shared_ptr<key_request> key_requests::record_of(key_cell& cell, owned_messa
 }
 
 bool key_requests::take_key(key_request& request) {
-  key_cell& cell = *request.cell;
+  entity_cell& cell = *request.cell;
   const key_setup& setup = keys_.setup();
   if (setup.cluster) {
     request.service = keys_.name();
@@ -325,7 +404,7 @@ bool key_requests::take_key(key_request& request) {
   }
   if (setup.saves() && !request.is_timer)
     request.release = [this, &request] {
-      const unconfirmed_scope outside(nullptr);
+      const output_scope outside(nullptr);
       const any_value content = request.request;
       if (free_key(request, nullptr)) report_release(content);
     };
@@ -344,6 +423,7 @@ bool key_requests::take_key(key_request& request) {
   request.took_key = true;
   keys_.lifecycle().lend(cell, request.state);
   request.has_state = request.state.worker || request.state.bytes;
+  if (request.state.bytes) request.next_start = cell.extras->next_start;
   if (cell.extras && cell.extras->deferred_calls > 0) admit_answer(request);
   if (!begin_turn(request)) [[unlikely]] {
     hold.unlock();
@@ -397,12 +477,19 @@ void key_requests::defer(key_request& call) {
 }
 
 void key_requests::route(key_request& request) {
-  const unconfirmed_scope outside(nullptr);  // The handler of another request may have made way.
+  const output_scope outside(nullptr);  // The handler of another request may have made way.
   deadlines_.remove(request);
   request.reached = stage::routed;
-  keys_.parts().runners->send(
-      outgoing_request_of(request),
-      [this, &request](any_result&& response) { finish(request, std::move(response)); });
+  routed_service_client& runners = *keys_.parts().runners;
+  outgoing_request outgoing = outgoing_request_of(request);
+  key_callback done = [this, &request](any_result&& response) {
+    finish(request, std::move(response));
+  };
+  if (!request.is_start) return runners.send(std::move(outgoing), std::move(done));
+  // No fallback can take it. Among several versions, the next request chooses the one that starts.
+  error problem =
+      runners.needs_permits() ? unwanted_notice() : runners.send_to_router(outgoing, done, true);
+  if (problem) deliver_response(std::move(done), not_run(std::move(problem)), keys_.log);
 }
 
 void key_requests::count_suspension(key_request& request,
@@ -454,7 +541,7 @@ bool key_requests::claim(key_request& request) noexcept {
   key_effects effects;
   any_result outcome(std::move(response));
   const bool responds = !request.took_key || give_back_key(request, outcome, now, effects);
-  key_cell& cell = *request.cell;
+  entity_cell& cell = *request.cell;
   keys_.turns().notify(effects);
   if (!outcome || !request.is_call() || request.origin.is_nested ||
       envelope_of<remote_request>(request.request) != nullptr) {
@@ -503,7 +590,7 @@ namespace {
 
 // A `stop` has overtaken the send on its way to the handler. Like those behind it, it is for the next entity.
 bool is_for_next_entity(const key_request& request, const error& problem) {
-  const key_cell& cell = *request.cell;
+  const entity_cell& cell = *request.cell;
   return request.kind == message_kind::send && cell.holder == &request && cell.is_ending() &&
          !cell.is_spawned && !cell.keys().closure() &&
          (!problem.may_have_run || problem.code == errc::unavailable);
@@ -523,6 +610,17 @@ bool is_for_next_entity(const key_request& request, const error& problem) {
   return true;
 }
 
+namespace {
+
+// No message may find an object that has not started. It needs the lock.
+void fail_start(key_request& request, const error& problem) {
+  if (request.cell->is_paused) request.cell->life->has_started = false;
+  request.failure = std::make_unique<key_end>(key_end::by(end_reason::failed, problem));
+  request.failure->runs_hook = false;
+}
+
+}  // namespace
+
 bool key_requests::give_back_key(key_request& request, any_result& response, time_point now,
                                  key_effects& effects) {
   const progress reached = request.handler.exchange(progress::responded);
@@ -533,6 +631,7 @@ bool key_requests::give_back_key(key_request& request, any_result& response, tim
   if (saves) return give_back_saved_key(request, response, now, effects);
   const std::lock_guard hold(request.cell->lock);
   if (request.is_kept_by_key) end_deferral(request);
+  if (request.is_start && !has_begun) fail_start(request, response.error());
   if (reached == progress::begun) {
     request.is_outlived = true;
     keys_.turns().count_blocked_mailbox(*request.cell);
@@ -545,7 +644,7 @@ bool key_requests::give_back_key(key_request& request, any_result& response, tim
 
 bool key_requests::give_back_saved_key(key_request& request, any_result& response, time_point now,
                                        key_effects& effects) {
-  key_cell& cell = *request.cell;
+  entity_cell& cell = *request.cell;
   key_cluster* const cluster = keys_.setup().cluster.get();
   const keyed_response* const keyed = response ? envelope_of<keyed_response>(*response) : nullptr;
   error problem = response ? check_saved_response(keyed, request, cluster) : response.error();
@@ -553,15 +652,25 @@ bool key_requests::give_back_saved_key(key_request& request, any_result& respons
   if (!problem && !keys_.gate().is_open_at(now)) problem = check_late_response(request);
   // NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): null is a problem
   key_state* const state = !problem && keyed->state.bytes ? &keyed->state : nullptr;
+  const std::shared_ptr<turn_output> output = problem ? nullptr : keyed->state.output;
+  if (output && state == nullptr) output->release();
   bool comes_again = request.is_timer;
   if (request.is_stored) {
     end_stored_turn(request, problem, state, now);
   } else {
-    const std::lock_guard hold(cell.lock);
+    cell_lock hold(cell.lock);
     const bool has_key = cell.holder == &request;
     comes_again = problem && request.is_timer && retries_timer(keys_, request, problem, now);
     if (state != nullptr && !has_key && !request.is_released) problem = lost_key();
-    free_key(request, state, now, effects);
+    if (has_key && state != nullptr && keyed->identity)
+      keys_.remembered().add(cell.name, *keyed->identity);
+    if (has_key) store_state(request, state, now, effects);
+    if (has_key && output) {  // It leaves before the next handler can emit anything.
+      hold.unlock();
+      output->release();
+      hold.lock();
+    }
+    if (cell.holder == &request) keys_.turns().advance(cell, effects);
   }
   if (problem) {
     response = std::move(problem);
@@ -573,8 +682,14 @@ bool key_requests::give_back_saved_key(key_request& request, any_result& respons
 
 void key_requests::free_key(key_request& request, key_state* changed, time_point now,
                             key_effects& effects) {
-  key_cell& cell = *request.cell;
-  if (cell.holder != &request) return;
+  if (request.cell->holder != &request) return;
+  store_state(request, changed, now, effects);
+  keys_.turns().advance(*request.cell, effects);
+}
+
+void key_requests::store_state(key_request& request, key_state* changed, time_point now,
+                               key_effects& effects) {
+  entity_cell& cell = *request.cell;
   if (cell.is_spawned) effects.ended_turn = std::move(cell.life->suspended);
   cell.used = now;
   cell.turn_time.record(now - request.start);
@@ -589,7 +704,6 @@ void key_requests::free_key(key_request& request, key_state* changed, time_point
     const bool is_sample = request.timed == key_request::timing::sample;
     cell.extras->busy_time += (now - request.start) * (is_sample ? lane_timing::mean_gap : 1);
   }
-  keys_.turns().advance(cell, effects);
 }
 
 [[gnu::noinline]] bool key_requests::free_key(key_request& request, key_state* changed) {
@@ -610,6 +724,7 @@ void key_requests::end_handler(key_request& request) {
 }
 
 void key_requests::respond(key_request& request, any_result&& response) {
+  if (request.is_start) return;
   if (!response) {
     note_outcome(*request.cell, &request, response.error());
     if (!request.is_call()) return request.cell->losses()->count(response.error());
@@ -621,13 +736,13 @@ void key_requests::respond(key_request& request, any_result&& response) {
   request.done = nullptr;
 }
 
-void key_requests::note_outcome(const key_cell& cell, const key_request* call,
+void key_requests::note_outcome(const entity_cell& cell, const key_request* call,
                                 const error& problem) const {
   if (call != nullptr && call->awaiting) call->awaiting->end_key_call(problem);
   if (keys_.setup().cluster) keys_.setup().cluster->report(cell.name, problem);
 }
 
-void key_requests::note_rejection(const key_cell& cell, const key_request* call,
+void key_requests::note_rejection(const entity_cell& cell, const key_request* call,
                                   const call_origin& origin, const error& reason) const {
   note_outcome(cell, call, reason);
   if (verdict_on(reason).counts_against != blame::nobody)
@@ -650,7 +765,7 @@ void key_requests::note_rejection(const key_cell& cell, const key_request* call,
 }
 
 void key_requests::interrupt_waiting(key_request& request, const error& reason) {
-  key_cell& cell = *request.cell;
+  entity_cell& cell = *request.cell;
   cell_lock hold(cell.lock);
   if (request.reached != stage::waiting) return;
   owned_message removed = keys_.turns().remove(cell, request);

@@ -18,19 +18,27 @@ class key_requests {
   key_requests(local_keys& keys, std::size_t threads) : keys_(keys), deadlines_(threads) {}
 
   /// Takes over its arguments if it accepts the call. The request has its ids, and its attributes were checked.
-  [[nodiscard]] delivery call(key_cell& cell, outgoing_request& request, key_callback& done,
+  [[nodiscard]] delivery call(entity_cell& cell, outgoing_request& request, key_callback& done,
                               error& problem);
   /// The same for `service_client::send_awaited`, outside of a cluster. A rejection is its response.
-  [[nodiscard]] std::shared_ptr<suspension::state> await(std::shared_ptr<key_cell>&& cell,
-                                                         any_value&& request,
-                                                         shared_attributes&& attributes,
+  [[nodiscard]] std::shared_ptr<suspension::state> await(entity_cell& cell, planned_call& plan,
                                                          task_frame& frame);
+  /// For the caller of a quick call that has no response after some time. It gets a record if it still waits.
+  void review(quick_call& quick, const std::shared_ptr<const keyed_request>& waiter);
   /// For a message that has left its mailbox, and will not run.
-  void reject(const key_cell& cell, owned_message message, const error& reason);
+  void reject(const entity_cell& cell, owned_message message, const error& reason);
 
   /// The record of a message that has left its mailbox. The time of a send begins at `now`.
-  [[nodiscard]] std::shared_ptr<key_request> record_of(key_cell& cell, owned_message message,
+  [[nodiscard]] std::shared_ptr<key_request> record_of(entity_cell& cell, owned_message message,
                                                        time_point now);
+  /// The caller must see to it that the alarm rings at its deadline.
+  [[nodiscard]] std::shared_ptr<key_request> record_of(quick_call& quick);
+  /// For a send or a quick call whose handler has begun. It takes over the message.
+  [[nodiscard]] std::shared_ptr<key_request> record_of_running(entity_cell& cell,
+                                                               key_message& message,
+                                                               time_point start);
+  /// Like `take_key`, for such a request to an entity without `save`.
+  void take_running_key(key_request& request);
   /// Gives the request the running key and its state. Returns false, and ends it, if that key was cleared, or if it is a timer
   /// that cannot be decoded.
   [[nodiscard]] bool take_key(key_request& request);
@@ -62,7 +70,14 @@ class key_requests {
 
  private:
   [[nodiscard]] message_kind kind_of_call(const call_origin& origin) const noexcept;
-  void set_times(key_request& call, const task_frame& frame) const;
+  [[nodiscard]] std::shared_ptr<suspension::state> await_with_record(entity_cell& cell,
+                                                                     planned_call& plan,
+                                                                     task_frame& frame,
+                                                                     bool is_sample);
+  [[nodiscard]] std::shared_ptr<key_request> record_of_send(entity_cell& cell,
+                                                            const key_message& message,
+                                                            any_value&& content, time_point now);
+  void set_times(key_request& call, const task_frame& frame, bool is_sample) const;
   /// Returns whether the mailbox has accepted it. Otherwise it sets `outcome`.
   [[nodiscard]] bool submit(key_request& call, const std::shared_ptr<const keyed_request>& waiter,
                             delivery& outcome, error& problem);
@@ -89,12 +104,14 @@ class key_requests {
                                          key_effects& effects);
   /// Needs the lock of the cell. `changed` may be null; see `key_lifecycle::store`.
   void free_key(key_request& request, key_state* changed, time_point now, key_effects& effects);
+  /// The first half of that, for a request that has its key.
+  void store_state(key_request& request, key_state* changed, time_point now, key_effects& effects);
   /// Returns whether the request had its key.
   bool free_key(key_request& request, key_state* changed);
   void respond(key_request& request, any_result&& response);
   void deliver_answer(key_request& request);
-  void note_outcome(const key_cell& cell, const key_request* call, const error& problem) const;
-  void note_rejection(const key_cell& cell, const key_request* call, const call_origin& origin,
+  void note_outcome(const entity_cell& cell, const key_request* call, const error& problem) const;
+  void note_rejection(const entity_cell& cell, const key_request* call, const call_origin& origin,
                       const error& reason) const;
   /// Returns the last reference that the keys had.
   std::shared_ptr<key_request> release(key_request& request);

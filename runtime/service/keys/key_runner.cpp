@@ -1,7 +1,6 @@
 #include "runtime/service/keys/key_runner.hpp"
 
 #include <map>
-#include <mutex>
 #include <utility>
 
 #include "runtime/service/keys/key_request.hpp"
@@ -34,6 +33,7 @@ class routed_turn final : public turn {
 
  private:
   void on_suspension() override {
+    if (open_request_key_ != 0) return;  // Its start hook has suspended before.
     response_ = (*later_)();
     open_request_key_ = first_context_->open_request_key();
     context().set_open_request_key(open_request_key_);
@@ -77,10 +77,11 @@ class key_runner final : public isolating_worker {
       found->second->end(false);
   }
 
-  [[nodiscard]] const unconfirmed_state* unconfirmed(
+  [[nodiscard]] std::shared_ptr<turn_output> output_of(
       std::uint64_t open_request_key) const override {
     const auto found = open_.find(open_request_key);
-    return found == open_.end() ? nullptr : found->second->unconfirmed();
+    turn_output* const output = found == open_.end() ? nullptr : found->second->output();
+    return output == nullptr ? nullptr : std::shared_ptr<turn_output>(found->second, output);
   }
 
  private:
@@ -90,12 +91,6 @@ class key_runner final : public isolating_worker {
 
 }  // namespace
 
-bool key_origin::is_usual_beginning(const std::string& key, const std::string& bytes) {
-  const std::scoped_lock hold(lock_);
-  if (!first_) first_.emplace(key, bytes);
-  return bytes.empty() || (key != first_->first && bytes == first_->second);
-}
-
 error check_keyed_response(const keyed_response* response, const void* request) {
   if (response != nullptr && response->request.get() == request) return {};
   return {errc::crashed, "an interceptor cannot respond for a keyed service"};
@@ -103,8 +98,10 @@ error check_keyed_response(const keyed_response* response, const void* request) 
 
 const std::shared_ptr<const keyed_request>& request_of_session(const key_lifetime* session) {
   static constinit const std::shared_ptr<const keyed_request> none;
-  const auto* const running = static_cast<const awaiting_session*>(session);
-  return running != nullptr && running->is_open ? running->request : none;
+  auto* const running = static_cast<awaiting_session*>(const_cast<key_lifetime*>(session));
+  if (running == nullptr || !running->is_open) return none;
+  if (!running->request) running->make_record();
+  return running->request;
 }
 
 std::unique_ptr<any_worker> make_key_runner(key_runner_setup setup) {

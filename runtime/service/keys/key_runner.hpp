@@ -7,7 +7,8 @@
 #include <string>
 
 #include "runtime/service/calls/keyed_work.hpp"
-#include "runtime/shared/spin_lock.hpp"
+#include "runtime/service/keys/remembered_requests.hpp"
+#include "runtime/service/keys/saved_object.hpp"
 
 namespace troupe::detail {
 
@@ -27,6 +28,7 @@ struct keyed_response {
   any_value response;
   mutable key_state state;  // The key takes it.
   any_value request = {};   // that it responds to
+  std::optional<remembered_request> identity = {};  // It is remembered with the state.
 };
 
 /// `response` is null if the value had no envelope.
@@ -40,18 +42,6 @@ struct keyed_response {
 [[nodiscard]] inline std::shared_ptr<const keyed_request> take_awaiting_request() {
   return request_of_session(std::exchange(awaiting_key::of_thread, nullptr));
 }
-
-/// The turns of one version of a service share it, and mark the objects that they make with it. Thread-safe.
-class key_origin {
- public:
-  /// For the state of a new entity that was only read. An id or a time from a constructor cannot be made again, so it
-  /// must be stored.
-  [[nodiscard]] bool is_usual_beginning(const std::string& key, const std::string& bytes);
-
- private:
-  spin_lock lock_;
-  std::optional<std::pair<std::string, std::string>> first_;  // such an entity, and its state
-};
 
 struct key_runner_setup {
   keyed_factory make;

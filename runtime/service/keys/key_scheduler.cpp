@@ -37,11 +37,13 @@ std::size_t key_scheduler::suspended() const noexcept {
 }
 
 // Each sender reads these, so they are written only if they change.
-void key_scheduler::publish_pace(bool is_slow, bool samples) noexcept {
+void key_scheduler::publish_pace(bool is_slow, bool samples, bool takes_quick_calls) noexcept {
   const loop_group* const quick = is_slow && group_->width() > 1 ? nullptr : group_.get();
   if (quick_group_.load(std::memory_order_relaxed) != quick)
     quick_group_.store(quick, std::memory_order_relaxed);
   if (this->samples() != samples) samples_.store(samples, std::memory_order_relaxed);
+  if (this->takes_quick_calls() != takes_quick_calls)
+    takes_quick_calls_.store(takes_quick_calls, std::memory_order_relaxed);
 }
 
 [[gnu::noinline]] bool key_scheduler::add_shared(ready_key key) {
@@ -102,9 +104,9 @@ ready_key key_scheduler::take_shared(ready_queue queue) {
   return shared_.pop(queue);
 }
 
-void key_scheduler::for_each_key_with_calls(const std::function<void(key_cell&)>& visit) {
+void key_scheduler::for_each_key_with_calls(const std::function<void(entity_cell&)>& visit) {
   const loop_group::lock held = group_->hold();
-  for (key_cell* const cell : shared_.keys_with_calls()) visit(*cell);
+  for (entity_cell* const cell : shared_.keys_with_calls()) visit(*cell);
 }
 
 // With fewer workers than the pool has loops, only the router can keep to their number.

@@ -61,8 +61,12 @@ class key_scheduler final : public std::enable_shared_from_this<key_scheduler> {
   }
   /// Whether its lanes time only some of its calls.
   [[nodiscard]] bool samples() const noexcept { return samples_.load(std::memory_order_relaxed); }
+  /// Whether they run a `quick_call` without a record.
+  [[nodiscard]] bool takes_quick_calls() const noexcept {
+    return takes_quick_calls_.load(std::memory_order_relaxed);
+  }
   /// For its lanes. The handlers of a slow class must not wait behind each other while a loop is idle.
-  void publish_pace(bool is_slow, bool samples) noexcept;
+  void publish_pace(bool is_slow, bool samples, bool takes_quick_calls) noexcept;
 
   /// After true it is the only entity here, and the caller must see to it that somebody takes it.
   [[nodiscard]] bool add_shared(ready_key key);
@@ -71,7 +75,7 @@ class key_scheduler final : public std::enable_shared_from_this<key_scheduler> {
   bool offer_keys();
   [[nodiscard]] ready_key take_shared(ready_queue queue);
   /// Calls `visit` under the lock of the group.
-  void for_each_key_with_calls(const std::function<void(key_cell&)>& visit);
+  void for_each_key_with_calls(const std::function<void(entity_cell&)>& visit);
 
   void attach(lane_slot& slot, std::shared_ptr<const lane_setup> setup);
   /// Has no effect if another incarnation has the slot. With the last worker, all open turns end.
@@ -94,6 +98,7 @@ class key_scheduler final : public std::enable_shared_from_this<key_scheduler> {
 
   std::atomic<const loop_group*> quick_group_;  // `group_`, unless the class is slow
   std::atomic<bool> samples_ = false;
+  std::atomic<bool> takes_quick_calls_ = false;
   std::atomic<bool> has_lanes_ = false;
   const std::shared_ptr<loop_group> group_;
   local_keys* const keys_;  // It is valid while an entity waits here.

@@ -11,6 +11,8 @@ service_definition define_keys(const std::string& name, const service_codecs& co
   const keyed_options& options = keys.options;
   if (options.max_keys == 0) throw std::invalid_argument("max_keys: at least 1");
   if (options.max_messages.value_or(2) < 2) throw std::invalid_argument("max_messages: at least 2");
+  if (options.max_message_bytes < 1024)
+    throw std::invalid_argument("max_message_bytes: at least 1024");
   if (options.max_sends_in_row == 0U) throw std::invalid_argument("max_sends_in_row: at least 1");
   if (options.give_up_after && *options.give_up_after <= duration{0})
     throw std::invalid_argument("give_up_after: it must be above 0");
@@ -21,10 +23,11 @@ service_definition define_keys(const std::string& name, const service_codecs& co
         "max_outbox: at least 1; leave it out, since each stored key has an outbox");
   if (options.max_outbox && !keys.stores())
     throw std::invalid_argument("max_outbox: it needs recovery = store");
-  if (options.max_remembered_bytes && (*options.max_remembered_bytes == 0 || !keys.stores()))
-    throw std::invalid_argument("max_remembered_bytes: at least 1, and it needs recovery = store");
+  if (options.max_remembered_bytes == 0U)
+    throw std::invalid_argument("max_remembered_bytes: at least 1");
   if (options.pipelined_commits.value_or(false) && !keys.stores())
     throw std::invalid_argument("pipelined_commits: it needs recovery = store");
+  keys.codecs = codecs;
   const auto setup = std::make_shared<const key_setup>(std::move(keys));
   return {.name = name,
           .options = setup->options.service,

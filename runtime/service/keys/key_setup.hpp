@@ -6,7 +6,7 @@
 
 namespace troupe::detail {
 
-struct key_cell;
+class entity_cell;
 class key_committer;
 
 /// What a cluster adds to the keys in the memory of one node. Thread-safe.
@@ -19,7 +19,7 @@ class key_cluster : public interface {
   /// A message has failed.
   virtual void report(const std::string& key, const error& problem) = 0;
   /// A call for which the request of another key waits has entered the mailbox.
-  virtual void report_wait(const key_cell& cell, const keyed_request& waiter) = 0;
+  virtual void report_wait(const entity_cell& cell, const keyed_request& waiter) = 0;
   /// Whether the key belongs on this node. It is true for all keys until the owners are known.
   [[nodiscard]] virtual bool is_own(std::string_view key) const = 0;
 
@@ -63,6 +63,7 @@ struct key_setup {
   std::shared_ptr<key_cluster> cluster = {};
   // In a cluster, a call of this node is rejected if it finds this many calls at its key.
   std::size_t max_ahead = SIZE_MAX;
+  service_codecs codecs = {};
 
   [[nodiscard]] bool saves() const noexcept { return runners.saves; }
   [[nodiscard]] const keyed_class& worker() const noexcept { return runners.worker; }

@@ -10,11 +10,13 @@
 namespace troupe::detail {
 namespace {
 
-std::shared_ptr<key_cell> parent_of(const call_context& context) {
+std::shared_ptr<entity_cell> parent_of(const call_context& context) {
   const key_lifetime* const session = context.key().get();
-  std::shared_ptr<key_cell> cell;
+  std::shared_ptr<entity_cell> cell;
   if (session != nullptr && session == key_of_thread.session) {
-    cell = static_cast<key_cell*>(key_of_thread.client)->shared_from_this();
+    cell = static_cast<entity_cell*>(key_of_thread.client)->shared_from_this();
+  } else if (const auto& request = request_of_session(session)) {
+    cell = request_of(*request).cell;
   } else if (const std::shared_ptr<service_client> own = client_of_own_key(context)) {
     cell = own->key_in_memory();
   }
@@ -50,7 +52,7 @@ key_supervisor::key_supervisor(local_keys& keys, const key_setup& setup)
 }
 
 // Returns false if the child must end at once. A paused parent still waits for that, since the child may use its members.
-inline bool key_supervisor::adopt(std::shared_ptr<key_cell>&& parent, key_cell& child) {
+inline bool key_supervisor::adopt(std::shared_ptr<entity_cell>&& parent, entity_cell& child) {
   const std::lock_guard hold(parent->lock);
   const bool is_alive = parent->is_alive;
   if (!is_alive && !parent->is_paused) return false;
@@ -65,13 +67,13 @@ inline void key_supervisor::check_class(const spawn_order& order) const {
 }
 
 // No other thread knows the cell until its parent or the directory lists it.
-[[gnu::hot, gnu::flatten]] std::shared_ptr<key_cell> key_supervisor::spawn(spawn_order& order) {
+[[gnu::hot, gnu::flatten]] std::shared_ptr<entity_cell> key_supervisor::spawn(spawn_order& order) {
   check_class(order);
-  std::shared_ptr<key_cell> parent = order.parent != nullptr ? parent_of(*order.parent) : nullptr;
+  std::shared_ptr<entity_cell> parent = order.parent != nullptr ? parent_of(*order.parent) : nullptr;
   if (!has_spawned_.load(std::memory_order_relaxed)) has_spawned_ = true;
   std::string name = new_key_name(*keys_.host, spawned_mark);
   const std::uint32_t hash = hash_of_key(name);
-  auto cell = std::make_shared<key_cell>(keys_, std::move(name), hash, true);
+  auto cell = std::make_shared<entity_cell>(keys_, std::move(name), hash, true);
   key_life& life = cell->own_life();
   const bool has_ids = call_of_thread != nullptr && call_of_thread->ids.request;
   std::optional<key_end> end;
@@ -93,12 +95,14 @@ inline void key_supervisor::check_class(const spawn_order& order) const {
   cell->is_new = true;
   cell->self = cell;
   keys_.lifecycle().begin(*cell);
-  const bool is_ready = !end && !class_.has_start_hook && !has_idle_time_;
+  const bool is_ready = !end && !class_.has_start_hook && !has_idle_time_ && !is_output_held();
   if (!is_ready) cell->phase = key_phase::running;
   if (parent && !adopt(std::move(parent), *cell)) end = key_end{end_reason::parent_ended};
   keys_.directory().add(*cell);
   if (keys_.closure()) end = key_end{end_reason::node_gone};
-  if (!is_ready) {
+  if (is_output_held()) [[unlikely]] {
+    hold_spawn(cell, end);
+  } else if (!is_ready) {
     finish_spawn(*cell, end);
   } else if (end) {
     stop(*cell, *end);
@@ -106,25 +110,33 @@ inline void key_supervisor::check_class(const spawn_order& order) const {
   return cell;
 }
 
+// The cell stays running meanwhile, so it takes no step.
+[[gnu::noinline]] void key_supervisor::hold_spawn(const std::shared_ptr<entity_cell>& cell,
+                                                  const std::optional<key_end>& end) {
+  turn_output::of_thread->held.add([this, cell, end](const error* problem) {
+    finish_spawn(*cell, problem != nullptr ? key_end{end_reason::parent_ended, false} : end);
+  });
+}
+
 // Its parent or the end of the service may have paused it meanwhile.
-[[gnu::noinline]] void key_supervisor::finish_spawn(key_cell& cell,
+[[gnu::noinline]] void key_supervisor::finish_spawn(entity_cell& cell,
                                                     const std::optional<key_end>& end) {
   key_effects effects;
   cell_lock hold(cell.lock);
   cell.used = keys_.now();
-  if (!cell.is_paused && (end || class_.has_start_hook))
-    pause(cell, end.value_or(key_end()), !end || decides_restart(cell, *end), effects);
-  cell.life->has_started = !class_.has_start_hook;
+  if (end && !cell.is_paused) pause(cell, *end, decides_restart(cell, *end), effects);
+  if (cell.is_paused) cell.life->has_started = !class_.has_start_hook;
+  if (!cell.is_paused && class_.has_start_hook) keys_.turns().push_start(cell, 0);
   keys_.turns().advance(cell, effects);
   hold.unlock();
   keys_.turns().apply(cell, effects);
 }
 
-std::shared_ptr<key_cell> key_supervisor::closed_cell(std::string& name, std::uint32_t hash) const {
+std::shared_ptr<entity_cell> key_supervisor::closed_cell(std::string& name, std::uint32_t hash) const {
   const bool was_spawned =
       (has_spawned_ || !keys_.setup().runners.make) && has_mark(name, spawned_mark);
   if (!was_spawned && keys_.setup().runners.make) return nullptr;
-  auto cell = std::make_shared<key_cell>(keys_, std::move(name), hash, true);
+  auto cell = std::make_shared<entity_cell>(keys_, std::move(name), hash, true);
   cell->is_closed = true;
   key_end& end = cell->own_life().end;
   if (was_spawned) return cell;
@@ -134,7 +146,7 @@ std::shared_ptr<key_cell> key_supervisor::closed_cell(std::string& name, std::ui
   return cell;
 }
 
-[[gnu::noinline]] error key_supervisor::closure_of(const key_cell& cell) {
+[[gnu::noinline]] error key_supervisor::closure_of(const entity_cell& cell) {
   const key_end& end = cell.life->end;
   if (end.reason == end_reason::absent && end.problem) return *end.problem;
   std::string text = "the actor has ended";
@@ -143,7 +155,7 @@ std::shared_ptr<key_cell> key_supervisor::closed_cell(std::string& name, std::ui
   return caused_by(failure_cause::ended_actor, {errc::unavailable, std::move(text)});
 }
 
-inline bool key_supervisor::decides_restart(key_cell& cell, const key_end& reason) const {
+inline bool key_supervisor::decides_restart(entity_cell& cell, const key_end& reason) const {
   if (reason.reason != end_reason::failed || policy_.action != failure_action::restart ||
       !(cell.is_spawned || restarts_named_keys_))
     return false;
@@ -152,7 +164,7 @@ inline bool key_supervisor::decides_restart(key_cell& cell, const key_end& reaso
   return life.restarts->intensity.record(keys_.now());
 }
 
-inline void key_supervisor::end_paused(key_cell& cell, const key_end& reason,
+inline void key_supervisor::end_paused(entity_cell& cell, const key_end& reason,
                                        key_effects& effects) {
   if (reason.reason == end_reason::finished) cell.life->end.runs_hook &= reason.runs_hook;
   if (!cell.life->will_start || reason.reason == end_reason::failed) return;
@@ -162,7 +174,7 @@ inline void key_supervisor::end_paused(key_cell& cell, const key_end& reason,
   if (cell.phase == key_phase::parked) park(cell, effects);
 }
 
-[[gnu::hot, gnu::flatten]] void key_supervisor::end(key_cell& cell, const key_end& reason,
+[[gnu::hot, gnu::flatten]] void key_supervisor::end(entity_cell& cell, const key_end& reason,
                                                     key_effects& effects) {
   if (cell.is_paused) return end_paused(cell, reason, effects);
   if (cell.is_closed) return;
@@ -179,7 +191,7 @@ inline void key_supervisor::end_paused(key_cell& cell, const key_end& reason,
   conclude(cell, reason, effects);
 }
 
-[[gnu::noinline]] void key_supervisor::stop(key_cell& cell, const key_end& reason) {
+[[gnu::noinline]] void key_supervisor::stop(entity_cell& cell, const key_end& reason) {
   key_effects effects;
   cell_lock hold(cell.lock);
   stop(cell, reason, effects);
@@ -188,7 +200,7 @@ inline void key_supervisor::end_paused(key_cell& cell, const key_end& reason,
 }
 
 // It never ends the key at once, since that could end the next one of a chain.
-void key_supervisor::stop(key_cell& cell, const key_end& reason, key_effects& effects) {
+void key_supervisor::stop(entity_cell& cell, const key_end& reason, key_effects& effects) {
   if (cell.is_paused) return end(cell, reason, effects);
   if (!cell.is_alive) return;
   pause(cell, reason, decides_restart(cell, reason), effects);
@@ -197,25 +209,25 @@ void key_supervisor::stop(key_cell& cell, const key_end& reason, key_effects& ef
   if (cell.life->suspended) effects.more().interrupted = std::move(cell.life->suspended);
 }
 
-[[gnu::noinline]] void key_supervisor::pause(key_cell& cell, const key_end& reason, bool will_start,
+[[gnu::noinline]] void key_supervisor::pause(entity_cell& cell, const key_end& reason, bool will_start,
                                              key_effects& effects) {
   key_life& life = cell.own_life();
   life.end = reason;
   life.is_counted = std::exchange(cell.is_alive, false);
   life.will_start = will_start;
-  life.has_started = true;
+  life.has_started = !keys_.turns().withdraw_start(cell, effects);
   life.has_stopped_children = false;
   cell.is_paused = true;
   if (cell.is_spawned && !will_start) close(cell, effects);
 }
 
-inline void key_supervisor::close(key_cell& cell, key_effects& effects) {
+inline void key_supervisor::close(entity_cell& cell, key_effects& effects) {
   cell.is_closed = true;
   cell.is_new = false;
   if (cell.mailbox.first() != nullptr) keys_.turns().reject_all(cell, closure_of(cell), effects);
 }
 
-inline void key_supervisor::conclude(key_cell& cell, const key_end& reason, key_effects& effects) {
+inline void key_supervisor::conclude(entity_cell& cell, const key_end& reason, key_effects& effects) {
   keys_.lifecycle().release(cell, reason, effects);
   if (!cell.life) return;
   key_life& life = *cell.life;
@@ -236,12 +248,12 @@ key_end key_supervisor::failure_of_handler() const {
   return failure;
 }
 
-void key_supervisor::park(key_cell& cell, key_effects& effects) {
+void key_supervisor::park(entity_cell& cell, key_effects& effects) {
   cell.phase = key_phase::parked;
   effects.more().parked = cell.shared_from_this();
 }
 
-void key_supervisor::note_suspension(key_cell& cell, std::shared_ptr<turn> handler) {
+void key_supervisor::note_suspension(entity_cell& cell, std::shared_ptr<turn> handler) {
   cell_lock hold(cell.lock);
   if (!cell.is_paused) return cell.life->suspended.swap(handler);
   hold.unlock();
@@ -250,14 +262,15 @@ void key_supervisor::note_suspension(key_cell& cell, std::shared_ptr<turn> handl
 
 void key_supervisor::apply(key_effects::rare_effects& effects) {
   if (effects.interrupted) turn::post_abort(std::move(effects.interrupted));
+  if (!effects.orphans.empty()) stop_children(*effects.cell, effects.orphans);
   if (effects.parked) effects.parked->keys().steps().add(effects.parked);
 }
 
 // Nothing changes these members of an actor that has ended.
-[[gnu::hot]] void key_supervisor::leave_parent(key_cell& cell) {
+[[gnu::hot]] void key_supervisor::leave_parent(entity_cell& cell) {
   key_life& life = *cell.life;
   life.make = nullptr;
-  const std::shared_ptr<key_cell> parent = std::move(life.parent);
+  const std::shared_ptr<entity_cell> parent = std::move(life.parent);
   if (!parent) return;
   local_keys& its_keys = parent->keys();
   const bool fails_parent =
@@ -276,26 +289,36 @@ void key_supervisor::apply(key_effects::rare_effects& effects) {
   its_keys.turns().apply(*parent, effects);
 }
 
-void key_supervisor::proceed(key_cell& cell, const std::shared_ptr<task_scope>& scope) {
+void key_supervisor::proceed(entity_cell& cell, const std::shared_ptr<task_scope>& scope) {
   cell.lock.lock();
   if (cell.phase != key_phase::parked) return cell.lock.unlock();
   const key_life& life = *cell.life;
   if (life.children.first() != nullptr) return stop_children(cell);
   const bool may_start = life.will_start && !keys_.closure();
-  const bool is_first_start = !life.has_started && !life.restarts;
-  if (may_start && (is_first_start || life.has_pause)) return start(cell, scope);
+  if (may_start && life.has_pause) return start(cell);
   end_object(cell, scope);
 }
 
-void key_supervisor::stop_children(key_cell& cell) {
+void key_supervisor::stop_children(entity_cell& cell) {
   cell_lock hold(cell.lock, std::adopt_lock);
   if (std::exchange(cell.life->has_stopped_children, true)) return;
-  std::vector<std::shared_ptr<key_cell>> children;
-  for (key_life* child = cell.life->children.first(); child != nullptr; child = child->next_sibling)
-    children.push_back(child->cell.shared_from_this());
+  const std::vector<std::shared_ptr<entity_cell>> children = children_of(cell);
   hold.unlock();
+  stop_children(cell, children);
+}
+
+std::vector<std::shared_ptr<entity_cell>> key_supervisor::children_of(const entity_cell& cell) {
+  std::vector<std::shared_ptr<entity_cell>> children;
+  for (key_life* child = cell.life ? cell.life->children.first() : nullptr; child != nullptr;
+       child = child->next_sibling)
+    children.push_back(child->cell.shared_from_this());
+  return children;
+}
+
+void key_supervisor::stop_children(const entity_cell& cell,
+                                   const std::vector<std::shared_ptr<entity_cell>>& children) {
   const bool stops_node = cell.keys().closure().code == errc::stopping;
-  for (const std::shared_ptr<key_cell>& child : children) {
+  for (const std::shared_ptr<entity_cell>& child : children) {
     key_watches::unlink(*child, cell);  // The end of the child must not undo a restart.
     const bool is_gone = stops_node || child->keys().closure();
     child->keys().supervisor().stop(*child,
@@ -303,7 +326,7 @@ void key_supervisor::stop_children(key_cell& cell) {
   }
 }
 
-void key_supervisor::end_object(key_cell& cell, const std::shared_ptr<task_scope>& scope) {
+void key_supervisor::end_object(entity_cell& cell, const std::shared_ptr<task_scope>& scope) {
   cell_lock hold(cell.lock, std::adopt_lock);
   key_life& life = *cell.life;
   key_effects effects;
@@ -347,7 +370,7 @@ void key_supervisor::end_object(key_cell& cell, const std::shared_ptr<task_scope
   keys_.turns().apply(cell, effects);
 }
 
-void key_supervisor::start(key_cell& cell, const std::shared_ptr<task_scope>& scope) {
+void key_supervisor::start(entity_cell& cell) {
   cell_lock hold(cell.lock, std::adopt_lock);
   key_life& life = *cell.life;
   key_effects effects;
@@ -363,22 +386,21 @@ void key_supervisor::start(key_cell& cell, const std::shared_ptr<task_scope>& sc
   cell.is_paused = life.has_pause = false;
   cell.is_alive = true;
   hold.unlock();
-  key_timers timers;
-  const std::optional<key_end> reason = start_object(cell, restarts, scope, timers);
+  const std::optional<key_end> reason = make_object(cell);
   hold.lock();
   cell.used = now;
   if (reason) end(cell, *reason, effects);
   if (reason && !cell.is_paused) effects.worker = std::move(cell.worker);
-  if (!timers.empty()) cell.more().timers.swap(timers);
+  if (cell.is_alive && class_.has_start_hook) keys_.turns().push_start(cell, restarts);
   keys_.turns().advance(cell, effects);
   hold.unlock();
   keys_.turns().apply(cell, effects);
 }
 
-const char* defect_of_lifetime(const key_cell& cell) {
+const char* defect_of_lifetime(const entity_cell& cell) {
   if (!cell.is_spawned || !cell.is_alive) return nullptr;
   if (cell.is_closed) return "live again after their end";
-  if (const key_cell* const parent = cell.life->parent.get())
+  if (const entity_cell* const parent = cell.life->parent.get())
     return parent->exists() ? nullptr : "have outlived their parent";
   constexpr long own_references = 2;  // that of its pin, and that of the search
   const bool is_unreachable = cell.self.use_count() <= own_references && !cell.is_busy() &&

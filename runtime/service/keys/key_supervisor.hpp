@@ -15,7 +15,7 @@ class task_scope;
 ///
 ///   alive -> paused -> its children end -> end hook -> destructor -+-> ended: notices, and its parent may go on
 ///     ^                                                            |
-///     +------------ start hook <- constructor <- pause <-----------+   (a spawned actor with a start hook begins here too)
+///     +------------ start hook <- constructor <- pause <-----------+
 ///
 /// Any thread may call it. A function that takes `key_effects` needs the lock of the cell, and the others none. It never holds
 /// the locks of two cells.
@@ -23,51 +23,58 @@ class key_supervisor {
  public:
   key_supervisor(local_keys& keys, const key_setup& setup);
 
-  [[nodiscard]] std::shared_ptr<key_cell> spawn(spawn_order& order);
+  [[nodiscard]] std::shared_ptr<entity_cell> spawn(spawn_order& order);
   /// The cell for a name that no message may begin, or else null.
-  [[nodiscard]] std::shared_ptr<key_cell> closed_cell(std::string& name, std::uint32_t hash) const;
+  [[nodiscard]] std::shared_ptr<entity_cell> closed_cell(std::string& name, std::uint32_t hash) const;
 
   /// Whether `end` must decide. Otherwise the object of the key may simply be dropped.
-  [[nodiscard]] bool is_for(const key_cell& cell) const noexcept {
+  [[nodiscard]] bool is_for(const entity_cell& cell) const noexcept {
     return (cell.life || is_for_all_) && !cell.is_stored();
   }
   /// See `key_lifecycle::end`. If that pauses a key that is free, `key_turns::advance` must follow.
-  void end(key_cell& cell, const key_end& reason, key_effects& effects);
+  void end(entity_cell& cell, const key_end& reason, key_effects& effects);
   /// From outside of the key, whatever it is doing.
-  void stop(key_cell& cell, const key_end& reason);
-  void stop(key_cell& cell, const key_end& reason, key_effects& effects);
+  void stop(entity_cell& cell, const key_end& reason);
+  void stop(entity_cell& cell, const key_end& reason, key_effects& effects);
   /// For a handler that throws the current exception, or without one, whose worker ends.
   [[nodiscard]] key_end failure_of_handler() const;
   /// For a paused key that has become free.
-  static void park(key_cell& cell, key_effects& effects);
+  static void park(entity_cell& cell, key_effects& effects);
   /// A spawned actor does not wait for its suspended handler when it is stopped.
-  static void note_suspension(key_cell& cell, std::shared_ptr<turn> handler);
+  static void note_suspension(entity_cell& cell, std::shared_ptr<turn> handler);
+
+  /// Needs the lock.
+  [[nodiscard]] static std::vector<std::shared_ptr<entity_cell>> children_of(const entity_cell& cell);
+  /// Does not wait for their end.
+  static void stop_children(const entity_cell& cell,
+                            const std::vector<std::shared_ptr<entity_cell>>& children);
 
   /// Takes the next step of a parked key, if one is due.
-  void proceed(key_cell& cell, const std::shared_ptr<task_scope>& scope);
+  void proceed(entity_cell& cell, const std::shared_ptr<task_scope>& scope);
   static void apply(key_effects::rare_effects& effects);
   /// For `key_effects::ended_actor`, after its notices.
-  static void leave_parent(key_cell& cell);
+  static void leave_parent(entity_cell& cell);
 
   void skip_end_hooks() const noexcept { runs_end_hooks_ = false; }
 
   /// What a message gets after the end of a spawned actor. It needs the lock.
-  [[nodiscard]] static error closure_of(const key_cell& cell);
+  [[nodiscard]] static error closure_of(const entity_cell& cell);
 
  private:
   void check_class(const spawn_order& order) const;
-  void end_paused(key_cell& cell, const key_end& reason, key_effects& effects);
+  void end_paused(entity_cell& cell, const key_end& reason, key_effects& effects);
   [[nodiscard]] std::optional<key_end> reason_not_to_spawn(bool has_ids) const;
-  [[nodiscard]] static bool adopt(std::shared_ptr<key_cell>&& parent, key_cell& child);
-  void finish_spawn(key_cell& cell, const std::optional<key_end>& end);
-  [[nodiscard]] bool decides_restart(key_cell& cell, const key_end& reason) const;
-  void pause(key_cell& cell, const key_end& reason, bool will_start, key_effects& effects);
-  void close(key_cell& cell, key_effects& effects);
-  void conclude(key_cell& cell, const key_end& reason, key_effects& effects);
+  [[nodiscard]] static bool adopt(std::shared_ptr<entity_cell>&& parent, entity_cell& child);
+  void hold_spawn(const std::shared_ptr<entity_cell>& cell, const std::optional<key_end>& end);
+  void finish_spawn(entity_cell& cell, const std::optional<key_end>& end);
+  [[nodiscard]] bool decides_restart(entity_cell& cell, const key_end& reason) const;
+  void pause(entity_cell& cell, const key_end& reason, bool will_start, key_effects& effects);
+  void close(entity_cell& cell, key_effects& effects);
+  void conclude(entity_cell& cell, const key_end& reason, key_effects& effects);
   // These three release the lock.
-  static void stop_children(key_cell& cell);
-  void end_object(key_cell& cell, const std::shared_ptr<task_scope>& scope);
-  void start(key_cell& cell, const std::shared_ptr<task_scope>& scope);
+  static void stop_children(entity_cell& cell);
+  void end_object(entity_cell& cell, const std::shared_ptr<task_scope>& scope);
+  void start(entity_cell& cell);
 
   local_keys& keys_;
   const keyed_class& class_;
@@ -80,6 +87,6 @@ class key_supervisor {
 };
 
 /// Says why a spawned actor should not live, or returns null. It is for `local_keys::inspect` in a simulation, where nothing else runs.
-[[nodiscard]] const char* defect_of_lifetime(const key_cell& cell);
+[[nodiscard]] const char* defect_of_lifetime(const entity_cell& cell);
 
 }  // namespace troupe::detail

@@ -1,5 +1,6 @@
 #include "runtime/service/keys/key_turns.hpp"
 
+#include "runtime/service/keys/key_hooks.hpp"
 #include "runtime/service/keys/local_keys.hpp"
 #include "runtime/service/keys/stored_cell.hpp"
 
@@ -9,44 +10,44 @@ namespace {
 constexpr std::size_t active_messages_per_worker = 24;
 
 // The callers of all nodes share the slots of the cluster, so a hot key must leave some.
-bool has_room_in_cluster(const key_cell& cell, const key_request& call, const key_setup& setup) {
+bool has_room_in_cluster(const entity_cell& cell, const key_request& call, const key_setup& setup) {
   const waiting_calls* const calls = cell.mailbox.calls();
   if (!setup.cluster || calls == nullptr || !call.may_be_shed()) return true;
   const auto* const remote = envelope_of<remote_request>(call.request);
   return remote != nullptr ? remote->may_wait_behind(calls->all) : calls->all < setup.max_ahead;
 }
 
-key_destination list_in(key_cell& cell, ready_queue queue) noexcept {
+key_destination list_in(entity_cell& cell, ready_queue queue) noexcept {
   if ((cell.listed_in & bit_of(queue)) != 0) [[unlikely]]
     return key_destination::already_listed;
   cell.listed_in |= bit_of(queue);
   return queue == ready_queue::sends ? key_destination::send_queue : key_destination::call_queue;
 }
 
-[[gnu::noinline]] void unlock_unlisted(key_cell& cell) {
+[[gnu::noinline]] void unlock_unlisted(entity_cell& cell) {
   std::shared_ptr<service_client> pin;
   if (cell.listed_in == 0 && !cell.exists()) pin.swap(cell.self);
   cell.lock.unlock();
 }
 
-bool unlock_unchanged(key_cell& cell) noexcept {
+bool unlock_unchanged(entity_cell& cell) noexcept {
   cell.lock.unlock();
   return false;
 }
 
-bool passes_gate_of_memory(key_cell& cell, key_message& message) {
+bool passes_gate_of_memory(entity_cell& cell, key_message& message) {
   const key_gate& gate = cell.keys().gate();
   return (!message.is_call() || gate.is_open_at(call_of(message).sent)) &&
          gate.admits(cell, message.kind != message_kind::notice);
 }
 
 // The gate of a service that has closed admits nothing.
-[[gnu::noinline]] bool passes_open_gate(key_cell& cell, key_message& message) {
+[[gnu::noinline]] bool passes_open_gate(entity_cell& cell, key_message& message) {
   return cell.open_gate != 0 && !cell.is_stored() && passes_gate_of_memory(cell, message);
 }
 
 /// A key that is alive or busy is kept already.
-void keep(key_cell& cell) {
+void keep(entity_cell& cell) {
   cell.pin();
   cell.is_new = false;
 }
@@ -68,8 +69,9 @@ key_turns::key_turns(local_keys& keys, const service_options& options, std::size
       max_first_messages_(max_active_messages(options)),
       max_ready_calls_(std::clamp<std::size_t>(options.waiting_limit / 4, 1, 1024)),
       has_idle_time_(keys.setup().options.idle_time > duration{0}),
-      bounds_(threads, keys.setup().max_messages(),
-              keys.setup().cluster ? SIZE_MAX : options.waiting_limit) {}
+      bounds_(threads, {.messages = keys.setup().max_messages(),
+                        .outside_calls = keys.setup().cluster ? SIZE_MAX : options.waiting_limit,
+                        .bytes = keys.setup().options.max_message_bytes}) {}
 
 // Other calls to an idle key always may: beyond `max_ready_calls_`, the router bounds them.
 inline bool key_turns::may_go_first(message_kind kind, const loop* near) const noexcept {
@@ -80,14 +82,14 @@ inline bool key_turns::may_go_first(message_kind kind, const loop* near) const n
          (near == nullptr || near->backlog() < active_messages_per_worker);
 }
 
-bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind kind,
+bool key_turns::try_accept(entity_cell& cell, key_message& message, message_kind kind,
                            bool sender_waits) {
   cell.lock.lock();
   return accept_and_unlock(cell, message, kind, sender_waits);
 }
 
 // The ring of the loop bounds these messages.
-bool key_turns::try_accept_send(key_cell& cell, key_message& message, bool sender_waits) {
+bool key_turns::try_accept_send(entity_cell& cell, key_message& message, bool sender_waits) {
   local_keys& keys = cell.keys();
   cell.lock.lock();
   if (cell.phase == key_phase::idle && cell.is_alive && !cell.is_new && cell.listed_in == 0 &&
@@ -106,16 +108,17 @@ bool key_turns::try_accept_send(key_cell& cell, key_message& message, bool sende
 }
 
 [[gnu::hot, gnu::flatten, gnu::noinline]] bool key_turns::accept_send_and_unlock(
-    key_cell& cell, key_message& message, bool sender_waits) {
+    entity_cell& cell, key_message& message, bool sender_waits) {
   return accept_and_unlock(cell, message, message_kind::send, sender_waits);
 }
 
 // This is the usual case of `accept`, which decides alike.
-inline bool key_turns::accept_and_unlock(key_cell& cell, key_message& message, message_kind kind,
+inline bool key_turns::accept_and_unlock(entity_cell& cell, key_message& message, message_kind kind,
                                          bool sender_waits) {
   loop* const near = keys_.scheduler().near();
   const bool is_send = kind <= message_kind::timer;
-  if (keys_.is_restricted() && !passes_open_gate(cell, message)) [[unlikely]]
+  if (message.kilobytes != 0 || (keys_.is_restricted() && !passes_open_gate(cell, message)))
+      [[unlikely]]
     return unlock_unchanged(cell);
   const bool goes_first = !cell.is_busy() && may_go_first(kind, near);
   if (!goes_first && !(is_send && bounds_.has_room(cell.mailbox, kind, sender_waits))) [[unlikely]]
@@ -134,7 +137,7 @@ inline bool key_turns::accept_and_unlock(key_cell& cell, key_message& message, m
   return true;
 }
 
-inline bool key_turns::append_and_unlock(key_cell& cell, key_message& message, loop* near) {
+inline bool key_turns::append_and_unlock(entity_cell& cell, key_message& message, loop* near) {
   if (cell.is_closed) [[unlikely]]
     return unlock_unchanged(cell);
   bounds_.push_send(cell.mailbox, message, keys_.thread());
@@ -148,7 +151,7 @@ inline bool key_turns::append_and_unlock(key_cell& cell, key_message& message, l
 }
 
 // It goes on with `try_accept` for an idle key that is new or not alive.
-[[gnu::hot, gnu::flatten, gnu::noinline]] bool key_turns::try_begin(key_cell& cell,
+[[gnu::hot, gnu::flatten, gnu::noinline]] bool key_turns::try_begin(entity_cell& cell,
                                                                     key_message& message,
                                                                     bool goes_first, loop* near) {
   if (!cell.is_alive && !keys_.lifecycle().may_begin(cell, message.kind))
@@ -170,7 +173,7 @@ inline bool key_turns::append_and_unlock(key_cell& cell, key_message& message, l
 namespace {
 
 // `problem` is the closure of the service, if there is one.
-void explain_closure(const key_cell& cell, const key_message& message, error& problem) {
+void explain_closure(const entity_cell& cell, const key_message& message, error& problem) {
   if (message.kind == message_kind::notice) {
     problem = unwanted_notice();
   } else if (!problem) {
@@ -217,14 +220,14 @@ key_message* place_of_outbox_send(const mailbox& box, time_point now) {
   return place == box.last() ? nullptr : place;
 }
 
-key_message* overtaken_place(const key_cell& cell, key_message& message) {
+key_message* overtaken_place(const entity_cell& cell, key_message& message) {
   if (cell.mailbox.calls() == nullptr || !cell.keys().setup().cluster || !is_from_outbox(message))
     return nullptr;
   return place_of_outbox_send(cell.mailbox, call_of(message).sent);
 }
 
 // Its wait is that for the messages ahead of it. To shed calls behind it would not shorten that, and its outbox tries again.
-error check_overtaking_send(const key_cell& cell, const key_message& place,
+error check_overtaking_send(const entity_cell& cell, const key_message& place,
                             const key_request& send) {
   std::size_t ahead = 1;
   for (const key_message* each = cell.mailbox.first(); each != &place; each = each->next) ++ahead;
@@ -233,7 +236,7 @@ error check_overtaking_send(const key_cell& cell, const key_message& place,
              : error();
 }
 
-bool passes_gate(key_cell& cell, key_message& message) {
+bool passes_gate(entity_cell& cell, key_message& message) {
   if (!cell.is_stored()) return passes_gate_of_memory(cell, message);
   const remote_request* const remote = remote_part_of(message);
   return remote != nullptr && is_stored_by(cell, remote->committer());
@@ -241,7 +244,7 @@ bool passes_gate(key_cell& cell, key_message& message) {
 
 }  // namespace
 
-[[gnu::noinline]] delivery key_turns::accept(key_cell& cell, owned_message& message,
+[[gnu::noinline]] delivery key_turns::accept(entity_cell& cell, owned_message& message,
                                              bool sender_waits, error& problem) {
   cell_lock hold(cell.lock);
   if (keys_.setup().cluster && !passes_gate(cell, *message)) return delivery::left_to_cluster;
@@ -266,7 +269,7 @@ bool passes_gate(key_cell& cell, key_message& message) {
   return problem ? delivery::rejected : delivery::accepted;
 }
 
-void key_turns::enqueue(key_cell& cell, owned_message message, bool goes_first,
+void key_turns::enqueue(entity_cell& cell, owned_message message, bool goes_first,
                         key_effects& effects) {
   if (goes_first) {
     keys_.lifecycle().begin(cell);
@@ -284,18 +287,20 @@ void key_turns::enqueue(key_cell& cell, owned_message message, bool goes_first,
   if (!cell.is_busy()) effects.destination = make_ready(cell);
 }
 
-[[gnu::noinline]] void key_turns::count_blocked_mailbox(key_cell& cell) const {
+[[gnu::noinline]] void key_turns::count_blocked_mailbox(entity_cell& cell) const {
   key_request* const holder = cell.holder;
   if (holder == nullptr || !holder->is_outlived || cell.mailbox.first() == nullptr) return;
   if (!std::exchange(holder->blocks_mailbox, true)) keys_.activity().add();
 }
 
 // A call may take the room of one of a larger caller.
-error key_turns::find_room(key_cell& cell, key_message& message, bool sender_waits,
+error key_turns::find_room(entity_cell& cell, key_message& message, bool sender_waits,
                            key_effects& effects) {
   const bool is_outside = message.kind == message_kind::outside_call;
   if (!is_outside && !bounds_.has_room(cell.mailbox, message.kind, sender_waits))
     return overloaded_key("as many messages wait for the key or its service as may (max_messages)");
+  if (message.kilobytes != 0 && !bounds_.has_room_for_bytes(cell.mailbox, sender_waits))
+    return overloaded_key("as many bytes wait for the key or its service as may (max_message_bytes)");
   if (!message.is_call()) return {};
   const key_request& call = call_of(message);
   const key_message* const place = overtaken_place(cell, message);
@@ -319,7 +324,7 @@ error key_turns::find_room(key_cell& cell, key_message& message, bool sender_wai
   }
 }
 
-void key_turns::push(key_cell& cell, owned_message message, key_effects& effects) {
+void key_turns::push(entity_cell& cell, owned_message message, key_effects& effects) {
   bounds_.push(cell.mailbox, *message, keys_.thread());
   key_message* earlier = cell.mailbox.first();  // It may have its turn already.
   while (earlier->next != nullptr && earlier->next != message.get() &&
@@ -331,7 +336,7 @@ void key_turns::push(key_cell& cell, owned_message message, key_effects& effects
   if (!cell.is_busy()) advance(cell, effects);
 }
 
-inline key_destination key_turns::make_ready(key_cell& cell) const {
+inline key_destination key_turns::make_ready(entity_cell& cell) const {
   cell.phase = key_phase::ready;
   const message_kind first = cell.mailbox.first()->kind;
   if (first <= message_kind::timer) [[likely]] {
@@ -354,14 +359,14 @@ inline key_destination key_turns::make_ready(key_cell& cell) const {
 
 // A call must not wait for a burst to other keys because a send is ahead of it. While sends need permits they are paced,
 // and only those before an admitted call may pass, since the holders of slots wait for that.
-[[gnu::noinline]] key_destination key_turns::list_for_calls(key_cell& cell) const {
+[[gnu::noinline]] key_destination key_turns::list_for_calls(entity_cell& cell) const {
   const waiting_calls* const calls = cell.mailbox.calls();
   if (calls == nullptr || (calls->admitted == 0 && keys_.needs_permits()))
     return key_destination::none;
   return list_in(cell, ready_queue::calls);
 }
 
-inline void key_turns::list(key_cell& cell, key_destination destination, loop* near) {
+inline void key_turns::list(entity_cell& cell, key_destination destination, loop* near) {
   if (near != nullptr) [[likely]] {
     if (destination == key_destination::send_queue && near->add({&cell, ready_queue::sends}))
       return;
@@ -371,7 +376,7 @@ inline void key_turns::list(key_cell& cell, key_destination destination, loop* n
   list_for_all(cell, destination);
 }
 
-[[gnu::noinline]] void key_turns::list_for_all(key_cell& cell, key_destination destination) {
+[[gnu::noinline]] void key_turns::list_for_all(entity_cell& cell, key_destination destination) {
   if (destination == key_destination::router) return keys_.permits().request_for_call(cell);
   if (destination == key_destination::already_listed) return keys_.offer_ready_keys(false, true);
   const bool is_call = destination == key_destination::call_queue;
@@ -380,12 +385,12 @@ inline void key_turns::list(key_cell& cell, key_destination destination, loop* n
   keys_.offer_ready_keys(is_first, is_call);
 }
 
-void key_turns::schedule(key_cell& cell, key_destination destination) {
+void key_turns::schedule(entity_cell& cell, key_destination destination) {
   if (destination != key_destination::none) list(cell, destination, keys_.scheduler().near());
 }
 
 bool key_turns::claim(const ready_key& key) {
-  key_cell& cell = *key.cell;
+  entity_cell& cell = *key.cell;
   cell.lock.lock();
   cell.listed_in ^= bit_of(key.queue);
   if (cell.phase != key_phase::ready) [[unlikely]] {
@@ -396,7 +401,7 @@ bool key_turns::claim(const ready_key& key) {
   return true;
 }
 
-owned_message key_turns::remove(key_cell& cell, key_message& message) {
+owned_message key_turns::remove(entity_cell& cell, key_message& message) {
   bounds_.remove(cell.mailbox, message, keys_.thread());
   if (message.is_call()) {
     key_request& call = call_of(message);
@@ -406,30 +411,47 @@ owned_message key_turns::remove(key_cell& cell, key_message& message) {
   return owned_message(&message);
 }
 
-void key_turns::put_back(key_cell& cell, owned_message message) {
+[[gnu::noinline]] key_message& key_turns::record(entity_cell& cell, quick_call& quick,
+                                                 key_effects& effects) {
+  const std::shared_ptr<key_request> call = keys_.requests().record_of(quick);
+  quick.is_in_mailbox = false;
+  quick.record = call;
+  cell.mailbox.replace(quick, *call);
+  mark_as_queued(*call);
+  effects.ring_by(call->deadline);
+  return *call;
+}
+
+void key_turns::hasten(entity_cell& cell, key_effects& effects) const {
+  if (cell.phase != key_phase::ready) return;
+  effects.destination = cell.mailbox.first()->is_call() ? make_ready(cell) : list_for_calls(cell);
+}
+
+void key_turns::put_back(entity_cell& cell, owned_message message) {
   bounds_.push(cell.mailbox, *message.release(), keys_.thread());
   cell.mailbox.move_last_to_front();
 }
 
-owned_message key_turns::remove_first_send(key_cell& cell) {
+owned_message key_turns::remove_first_send(entity_cell& cell) {
   if (!cell.is_alive) [[unlikely]]
     keys_.lifecycle().begin(cell);
   return owned_message(&pop_send(cell));
 }
 
-key_message& key_turns::pop_send(key_cell& cell) {
+key_message& key_turns::pop_send(entity_cell& cell) {
   key_message& message = cell.mailbox.pop_send();
   if (message.is_waiting) bounds_.count_popped_send(keys_.thread());
   return message;
 }
 
-error key_turns::check_turn(const key_cell& cell, key_message& first, time_point now) const {
+error key_turns::check_turn(const entity_cell& cell, key_message& first, time_point now) const {
   if (first.is_call() && first.is_waiting) {
     if (error problem = check_first_call(cell.mailbox, call_of(first), cell.turn_time.mean(), now))
       return problem;
   }
   if (first.kind == message_kind::notice && key_watches::is_cancelled(first))
     return unwanted_notice();
+  if (first.kind == message_kind::start && !cell.is_alive) return unwanted_notice();
   const key_lifecycle& lifecycle = keys_.lifecycle();
   return cell.is_alive || lifecycle.may_begin(cell, first.kind)
              ? error()
@@ -437,13 +459,15 @@ error key_turns::check_turn(const key_cell& cell, key_message& first, time_point
 }
 
 // After the rejection of a send the key is listed again, so that a long mailbox does not keep its lock.
-[[gnu::noinline]] owned_message key_turns::take(key_cell& cell, time_point now,
+[[gnu::noinline]] owned_message key_turns::take(entity_cell& cell, time_point now,
                                                 key_effects& effects) {
   key_lifecycle& lifecycle = keys_.lifecycle();
   for (key_message* first = cell.mailbox.first();
        first != nullptr && !cell.is_cleared && !cell.is_paused;) {
     if (first->kind == message_kind::command) break;
     if (first->kind == message_kind::timer) return take_timer(cell);
+    if (first->kind == message_kind::quick_call)
+      first = &record(cell, static_cast<quick_call&>(*first), effects);
     error problem = check_turn(cell, *first, now);
     owned_message taken = remove(cell, *first);
     if (!problem) {
@@ -457,7 +481,7 @@ error key_turns::check_turn(const key_cell& cell, key_message& first, time_point
   return nullptr;
 }
 
-[[gnu::noinline]] owned_message key_turns::take_and_unlock(key_cell& cell, time_point now) {
+[[gnu::noinline]] owned_message key_turns::take_and_unlock(entity_cell& cell, time_point now) {
   key_effects effects;
   owned_message message = take(cell, now, effects);
   if (!message) advance(cell, effects);
@@ -466,7 +490,7 @@ error key_turns::check_turn(const key_cell& cell, key_message& first, time_point
   return message;
 }
 
-owned_message key_turns::take_timer(key_cell& cell) {
+owned_message key_turns::take_timer(entity_cell& cell) {
   cell.awaits_timer = false;
   owned_message taken = remove(cell, *cell.mailbox.first());
   const key_timers::value_type* const timer = keys_.lifecycle().due_timer(cell);
@@ -478,7 +502,7 @@ owned_message key_turns::take_timer(key_cell& cell) {
   return taken;
 }
 
-void key_turns::leave(key_cell& cell) {
+void key_turns::leave(entity_cell& cell) {
   if (cell.mailbox.first() != nullptr || !cell.is_alive || has_idle_time_ || cell.has_timers() ||
       cell.is_cleared) [[unlikely]]
     return advance_and_unlock(cell);
@@ -486,7 +510,7 @@ void key_turns::leave(key_cell& cell) {
   cell.lock.unlock();
 }
 
-[[gnu::hot, gnu::flatten, gnu::noinline]] void key_turns::advance_and_unlock(key_cell& cell) {
+[[gnu::hot, gnu::flatten, gnu::noinline]] void key_turns::advance_and_unlock(entity_cell& cell) {
   const key_message* const first = cell.mailbox.first();
   if (first != nullptr && first->is_send() && cell.is_alive && !cell.is_cleared &&
       !cell.has_timers()) {
@@ -500,7 +524,7 @@ void key_turns::leave(key_cell& cell) {
   apply(cell, effects);
 }
 
-[[gnu::noinline]] void key_turns::advance(key_cell& cell, key_effects& effects) {
+[[gnu::noinline]] void key_turns::advance(entity_cell& cell, key_effects& effects) {
   key_lifecycle& lifecycle = keys_.lifecycle();
   cell.phase = key_phase::idle;
   cell.holder = nullptr;
@@ -517,7 +541,7 @@ void key_turns::leave(key_cell& cell) {
   effects.destination = make_ready(cell);
 }
 
-void key_turns::add_due_timer(key_cell& cell) {
+void key_turns::add_due_timer(entity_cell& cell) {
   const key_timers::value_type* const timer = keys_.lifecycle().due_timer(cell);
   if (timer == nullptr || !keys_.admits(cell)) return;
   if (!cell.is_stored()) return push_timer(cell);
@@ -525,12 +549,26 @@ void key_turns::add_due_timer(key_cell& cell) {
   cell.extras->committer->note_due_timer(timer->second);
 }
 
-void key_turns::push_timer(key_cell& cell) {
+void key_turns::push_start(entity_cell& cell, std::uint64_t restarts) {
+  actor_start event{.restarts = restarts,
+                    .reason = restarts > 0 ? start_reason::restarted : start_reason::created};
+  put_back(cell, make_message(message_kind::start, ids_for_hook(cell.host()), nullptr, &event,
+                              operations_of<actor_start>));
+}
+
+bool key_turns::withdraw_start(entity_cell& cell, key_effects& effects) {
+  key_message* const first = cell.mailbox.first();
+  if (first == nullptr || first->kind != message_kind::start) return false;
+  effects.more().commands.push_back(remove(cell, *first));
+  return true;
+}
+
+void key_turns::push_timer(entity_cell& cell) {
   cell.awaits_timer = true;
   bounds_.push(cell.mailbox, *make_message(message_kind::timer, nullptr).release(), keys_.thread());
 }
 
-[[gnu::noinline]] void key_turns::run_commands(key_cell& cell, key_effects& effects) {
+[[gnu::noinline]] void key_turns::run_commands(entity_cell& cell, key_effects& effects) {
   for (key_message* first = cell.mailbox.first();
        first != nullptr && first->kind == message_kind::command && !cell.is_paused &&
        cell.phase != key_phase::committing;
@@ -541,9 +579,11 @@ void key_turns::push_timer(key_cell& cell) {
 }
 
 // A timer that is due ends like those that are not, and so does a notice.
-[[gnu::noinline]] void key_turns::reject_all(key_cell& cell, const error& reason,
+[[gnu::noinline]] void key_turns::reject_all(entity_cell& cell, const error& reason,
                                              key_effects& effects) {
-  while (key_message* const first = cell.mailbox.first()) {
+  while (key_message* first = cell.mailbox.first()) {
+    if (first->kind == message_kind::quick_call)
+      first = &record(cell, static_cast<quick_call&>(*first), effects);
     const bool is_own = first->kind == message_kind::timer || first->kind == message_kind::notice;
     effects.reject(cell, remove(cell, *first),
                    is_own && (cell.is_closed || cell.is_stored()) ? unwanted_notice() : reason);
@@ -552,7 +592,7 @@ void key_turns::push_timer(key_cell& cell) {
 }
 
 // An object without `save` exists only once, so its hook and its children must wait for its handler.
-void key_turns::clear(key_cell& cell, const error& reason, key_effects& effects) {
+void key_turns::clear(entity_cell& cell, const error& reason, key_effects& effects) {
   reject_all(cell, reason, effects);
   cell.is_new = false;
   const key_end end{end_reason::node_gone};
@@ -571,7 +611,7 @@ void key_turns::notify(key_effects& effects) {
   effects.ended_turn.reset();
   if (effects.rare) notify_rarely(*std::exchange(effects.rare, {}));
   if (effects.ended_actor) [[unlikely]]
-    key_supervisor::leave_parent(static_cast<key_cell&>(*std::exchange(effects.ended_actor, {})));
+    key_supervisor::leave_parent(static_cast<entity_cell&>(*std::exchange(effects.ended_actor, {})));
 }
 
 [[gnu::noinline]] void key_turns::notify_rarely(key_effects::rare_effects& effects) {

@@ -41,7 +41,7 @@ any_value notice_of(key_watch& watch, const key_end& end) try {
   return nullptr;
 }
 
-std::vector<shared_watch> watches_between(const key_cell& watched, const key_cell& watcher) {
+std::vector<shared_watch> watches_between(const entity_cell& watched, const entity_cell& watcher) {
   std::vector<shared_watch> found;
   const std::lock_guard hold(watcher.lock);
   if (!watcher.life || !watcher.life->watches) return found;
@@ -51,14 +51,14 @@ std::vector<shared_watch> watches_between(const key_cell& watched, const key_cel
 }
 
 // A key of a cluster may live on another node now.
-bool may_live(const key_cell& watcher) {
+bool may_live(const entity_cell& watcher) {
   const key_cluster* const cluster = watcher.keys().setup().cluster.get();
   return watcher.exists() || (cluster != nullptr && !cluster->is_own(watcher.name));
 }
 
 }  // namespace
 
-error key_watches::add(key_cell& cell, std::shared_ptr<service_client> watcher, any_value notice,
+error key_watches::add(entity_cell& cell, std::shared_ptr<service_client> watcher, any_value notice,
                        bool may_begin) {
   const auto watch = std::make_shared<key_watch>();
   watch->watched = cell.shared_from_this();
@@ -68,12 +68,12 @@ error key_watches::add(key_cell& cell, std::shared_ptr<service_client> watcher, 
   return add(watch, may_begin);
 }
 
-error key_watches::link(key_cell& first, key_cell& second) {
+error key_watches::link(entity_cell& first, entity_cell& second) {
   const auto is_link = [](const shared_watch& watch) {
     return watch->is_link && !watch->is_cancelled;
   };
   if (std::ranges::any_of(watches_between(first, second), is_link)) return {};
-  const auto make = [](key_cell& watched, key_cell& watcher) {
+  const auto make = [](entity_cell& watched, entity_cell& watcher) {
     auto watch = std::make_shared<key_watch>();
     watch->watched = watched.shared_from_this();
     watch->watcher_cell = watcher.shared_from_this();
@@ -88,7 +88,7 @@ error key_watches::link(key_cell& first, key_cell& second) {
 }
 
 bool key_watches::try_add(const shared_watch& watch, bool may_begin, bool is_dormant) {
-  key_cell& cell = *watch->watched;
+  entity_cell& cell = *watch->watched;
   cell_lock hold(cell.lock);
   if (watch->is_cancelled) return true;
   if (keys_.closure() || !(cell.exists() || cell.is_new || may_begin)) {
@@ -108,9 +108,9 @@ bool key_watches::try_add(const shared_watch& watch, bool may_begin, bool is_dor
 }
 
 error key_watches::add(const shared_watch& watch, bool may_begin) {
-  key_cell& cell = *watch->watched;
+  entity_cell& cell = *watch->watched;
   bool has_watcher = true;
-  if (key_cell* const watcher = watch->watcher_cell.get()) {
+  if (entity_cell* const watcher = watch->watcher_cell.get()) {
     const std::lock_guard hold(watcher->lock);
     if (watcher->is_closed) return {};
     key_life& life = watcher->own_life();
@@ -149,9 +149,9 @@ bool key_watches::drop_dormant_watch() {
   return true;
 }
 
-void key_watches::cancel(key_cell& cell, service_client& watcher) {
+void key_watches::cancel(entity_cell& cell, service_client& watcher) {
   std::vector<shared_watch> found;
-  if (const std::shared_ptr<key_cell> own = watcher.key_in_memory()) {
+  if (const std::shared_ptr<entity_cell> own = watcher.key_in_memory()) {
     found = watches_between(cell, *own);
   } else {
     const std::lock_guard hold(cell.lock);
@@ -166,7 +166,7 @@ void key_watches::cancel(key_cell& cell, service_client& watcher) {
   }
 }
 
-void key_watches::unlink(const key_cell& cell, const key_cell& other) {
+void key_watches::unlink(const entity_cell& cell, const entity_cell& other) {
   for (const shared_watch& watch : watches_between(cell, other)) {
     if (watch->is_link) cancel(watch);
   }
@@ -175,7 +175,7 @@ void key_watches::unlink(const key_cell& cell, const key_cell& other) {
 void key_watches::cancel(const shared_watch& watch) {
   watch->is_cancelled = true;
   remove_from_watcher(*watch);
-  key_cell& cell = *watch->watched;
+  entity_cell& cell = *watch->watched;
   key_watches& owner = owner_of(*watch);
   const std::lock_guard hold(cell.lock);
   const auto position = std::exchange(watch->at_watched, {});
@@ -186,12 +186,12 @@ void key_watches::cancel(const shared_watch& watch) {
   if (!cell.exists() && cell.listed_in == 0) cell.self.reset();  // The watch has a reference too.
 }
 
-life_mark* key_watches::mark_of(const key_cell& cell) {
+life_mark* key_watches::mark_of(const entity_cell& cell) {
   return !cell.extras || cell.extras->watches.empty() ? nullptr
                                                       : cell.extras->watches.front()->mark.get();
 }
 
-life_mark& key_watches::add_mark(key_cell& cell) {
+life_mark& key_watches::add_mark(entity_cell& cell) {
   const auto watch = std::make_shared<key_watch>();
   watch->watched = cell.shared_from_this();
   watch->mark = std::make_unique<life_mark>();
@@ -200,7 +200,7 @@ life_mark& key_watches::add_mark(key_cell& cell) {
   return *watch->mark;
 }
 
-void key_watches::take_all(key_cell& cell, const key_end& end, key_effects& effects) {
+void key_watches::take_all(entity_cell& cell, const key_end& end, key_effects& effects) {
   if (!cell.extras || cell.extras->watches.empty()) return;
   watch_list& watches = cell.extras->watches;
   count_.add(keys_.thread(), (watches.front()->mark ? 1 : 0) - std::ssize(watches));
@@ -210,7 +210,7 @@ void key_watches::take_all(key_cell& cell, const key_end& end, key_effects& effe
   changes.end = end;
 }
 
-[[gnu::noinline]] void key_watches::end_own(key_cell& watcher, bool will_restart,
+[[gnu::noinline]] void key_watches::end_own(entity_cell& watcher, bool will_restart,
                                             key_effects& effects) {
   key_life& life = *watcher.life;
   if (!life.watches || !life.has_awake_watches) return;
@@ -256,7 +256,7 @@ void key_watches::notify(const shared_watch& watch, const key_end& end) {
   }
   remove_from_watcher(*watch);
   if (is_due && watch->is_link && end.reason != end_reason::finished) {
-    key_cell& other = *watch->watcher_cell;
+    entity_cell& other = *watch->watcher_cell;
     other.keys().supervisor().stop(other, {end_reason::link_ended, true, end.problem});
   }
 }

@@ -16,14 +16,14 @@ struct notice_maker {
 /// The number by which the members of a cluster know one life of an actor that they watch.
 struct life_mark {
   std::atomic<std::uint64_t> life = 0;
-  std::function<void(const key_cell&, std::uint64_t life, const key_end&)> report_end;
+  std::function<void(const entity_cell&, std::uint64_t life, const key_end&)> report_end;
 };
 
 /// Joins a watcher and a watched key. Both list it, and neither lock is held with the other.
 struct key_watch {
-  std::shared_ptr<key_cell> watched;
+  std::shared_ptr<entity_cell> watched;
   std::shared_ptr<service_client> watcher;
-  std::shared_ptr<key_cell> watcher_cell;  // null unless the watcher is a key in memory
+  std::shared_ptr<entity_cell> watcher_cell;  // null unless the watcher is a key in memory
   any_value notice;
   bool is_link = false;  // The watcher ends instead of getting a notice.
   std::unique_ptr<life_mark>
@@ -48,23 +48,23 @@ class key_watches {
       : count_(threads, max_watches), keys_(keys), max_watches_(max_watches) {}
 
   /// A key that does not exist has ended, unless it is new or `may_begin`.
-  [[nodiscard]] error add(key_cell& cell, std::shared_ptr<service_client> watcher, any_value notice,
+  [[nodiscard]] error add(entity_cell& cell, std::shared_ptr<service_client> watcher, any_value notice,
                           bool may_begin);
-  [[nodiscard]] static error link(key_cell& first, key_cell& second);
+  [[nodiscard]] static error link(entity_cell& first, entity_cell& second);
   /// The end of `cell` no longer ends `other`.
-  static void unlink(const key_cell& cell, const key_cell& other);
+  static void unlink(const entity_cell& cell, const entity_cell& other);
   /// Cancels all but links.
-  static void cancel(key_cell& cell, service_client& watcher);
+  static void cancel(entity_cell& cell, service_client& watcher);
   static void cancel(const std::shared_ptr<key_watch>& watch);
 
   /// These two need the lock of the cell. The first returns null if it has no mark.
-  [[nodiscard]] static life_mark* mark_of(const key_cell& cell);
-  static life_mark& add_mark(key_cell& cell);
+  [[nodiscard]] static life_mark* mark_of(const entity_cell& cell);
+  static life_mark& add_mark(entity_cell& cell);
 
   /// For a key that has lost its state: its watchers get their notices when the effects are applied.
-  void take_all(key_cell& cell, const key_end& end, key_effects& effects);
+  void take_all(entity_cell& cell, const key_end& end, key_effects& effects);
   /// For a watcher whose object has ended. Its links stay if another one follows.
-  static void end_own(key_cell& watcher, bool will_restart, key_effects& effects);
+  static void end_own(entity_cell& watcher, bool will_restart, key_effects& effects);
   static void apply(key_effects::watch_changes& changes);
 
   /// Whether this message of the kind `notice` must not run.

@@ -23,6 +23,10 @@ bool asks_for_router(const call_attributes& attributes) {
          attributes.stream;
 }
 
+bool has_idempotency_key(const key_message& message) {
+  return message.attributes && !message.attributes->idempotency_key.empty();
+}
+
 std::shared_ptr<worker_activity> activity_of(const lane_setup& setup, handler_runner* worker) {
   if (worker != nullptr && worker->activity()) return worker->activity();
   auto own = std::make_shared<worker_activity>();
@@ -67,12 +71,15 @@ lane::lane(local_keys& keys, loop& owner, std::shared_ptr<const lane_setup> setu
       reported_of_callers_(successes_.of_callers()) {}
 
 [[gnu::noinline]] void lane::refresh() {
-  samples_ = loop_.is_hot() && timing_.is_quick() && !options_.times_all_messages &&
-             calls_.is_open() && !is_screened() && !keys_.needs_permits();
+  const bool is_free = loop_.is_hot() && !options_.times_all_messages && calls_.is_open() &&
+                       !is_screened() && !keys_.needs_permits();
+  samples_ = is_free && timing_.is_quick();
+  defers_records_ = is_free && has_quick_sends_ && runs_in_place_;
   skips_sends_ = samples_ && has_quick_sends_;
   runs_series_ = skips_sends_ && !saves_;
   checks_sends_ = suspends_ != nullptr || spans_.is_on();
-  if (loop_.is_hot()) keys_.scheduler().publish_pace(!timing_.may_be_hot(), samples_ && !saves_);
+  if (loop_.is_hot())
+    keys_.scheduler().publish_pace(!timing_.may_be_hot(), samples_ && !saves_, defers_records_);
 }
 
 ready_item lane::run(ready_key key) {
@@ -84,20 +91,20 @@ ready_item lane::run(ready_key key) {
   }
   if (!key_turns::claim(key)) [[unlikely]]
     return {};
-  key_cell& cell = *key.cell;
+  entity_cell& cell = *key.cell;
   if (runs_series_ && timing_.until_sample() > 0 && is_plain_send(cell, cell.mailbox.first()))
     return run_series(cell);
   run_claimed(cell);
   return {};
 }
 
-inline bool lane::is_plain_send(const key_cell& cell, key_message* first) const {
+inline bool lane::is_plain_send(const entity_cell& cell, key_message* first) const {
   if (first == nullptr || !first->is_plain || !cell.is_alive || !cell.worker) [[unlikely]]
     return false;
   return !checks_sends_ || !(suspends(storage_of(*first)) || spans_.wants(first->ids.trace));
 }
 
-inline bool lane::ends_row(const key_cell& cell, int in_row) const {
+inline bool lane::ends_row(const entity_cell& cell, int in_row) const {
   return cell.mailbox.first() == nullptr ||
          (in_row >= max_messages_of_key && loop_.has_other_work());
 }
@@ -106,7 +113,7 @@ inline bool lane::is_own_key(ready_item item) const {
   return item && !item.is_turn() && &item.key().cell->keys() == &keys_;
 }
 
-inline ready_item lane::run_series(key_cell& first) {
+inline ready_item lane::run_series(entity_cell& first) {
   const std::uint32_t planned = timing_.until_sample();
   std::uint32_t left = planned;
   const series_end end = run_plain_sends(&first, left);
@@ -120,7 +127,7 @@ inline ready_item lane::run_series(key_cell& first) {
 
 // This is the path of most messages of a busy node. It reads no clock, and ends before the next sample. `left` counts down
 // the sends that have succeeded.
-inline lane::series_end lane::run_plain_sends(key_cell* cell, std::uint32_t& left) {
+inline lane::series_end lane::run_plain_sends(entity_cell* cell, std::uint32_t& left) {
   loop& own = loop_;
   const time_point now = own.now();
   const in_place_run::request_times times{now + send_time_, &origin_of_plain_send};
@@ -152,13 +159,13 @@ inline lane::series_end lane::run_plain_sends(key_cell* cell, std::uint32_t& lef
 }
 
 [[gnu::noinline]] void lane::finish_series(const series_end& end) {
-  key_cell& cell = *end.unusual;
+  entity_cell& cell = *end.unusual;
   if (end.send == nullptr) return run_claimed(cell);
   if (end_quick_send(cell, {owned_message(end.send), end.reached}) == key_fate::kept)
     keys_.turns().leave(cell);
 }
 
-[[gnu::noinline, gnu::flatten]] void lane::run_claimed(key_cell& cell) {
+[[gnu::noinline, gnu::flatten]] void lane::run_claimed(entity_cell& cell) {
   if (!saves_) return run_key<false>(cell);
   run_key<true>(cell);
   std::ignore = in_place_.take_cell();
@@ -166,12 +173,16 @@ inline lane::series_end lane::run_plain_sends(key_cell* cell, std::uint32_t& lef
 
 // An entity that has got here runs one message at least, so that each turn makes progress.
 template <bool Saves>
-inline void lane::run_key(key_cell& cell) {
+inline void lane::run_key(entity_cell& cell) {
   key_message* first = cell.mailbox.first();
   for (int in_row = 1; first != nullptr; ++in_row) {
-    const bool is_quick = is_quick_send<Saves>(cell, *first);
-    if ((is_quick ? run_quick_send<Saves>(cell) : run_next_message(cell)) == key_fate::passed_on)
-      return;
+    key_fate fate = key_fate::kept;
+    if (is_quick_send<Saves>(cell, *first)) {
+      fate = run_quick_send<Saves>(cell);
+    } else {
+      fate = !Saves && needs_no_record(cell, *first) ? run_unrecorded(cell) : run_next_message(cell);
+    }
+    if (fate == key_fate::passed_on) return;
     first = cell.mailbox.first();
     if (first == nullptr || !loop_.has_budget() || (!samples_ && keys_.needs_permits()) ||
         in_row == max_messages_of_key)
@@ -186,8 +197,9 @@ inline bool lane::suspends(const void* content) const {
 }
 
 template <bool Saves>
-inline bool lane::is_quick_send(const key_cell& cell, key_message& first) {
-  if (!skips_sends_ || first.kind != message_kind::send || first.attributes) [[unlikely]]
+inline bool lane::is_quick_send(const entity_cell& cell, key_message& first) {
+  if (!skips_sends_ || first.kind != message_kind::send || first.attributes || first.kilobytes != 0 ||
+      (start_suspends_ && !cell.worker)) [[unlikely]]
     return false;
   return (cell.is_alive || keys_.lifecycle().may_begin(cell, message_kind::send)) &&
          (!spans_.is_on() || !spans_.wants(first.ids.trace)) &&
@@ -197,7 +209,7 @@ inline bool lane::is_quick_send(const key_cell& cell, key_message& first) {
 
 // This is the path of most messages of a busy node. It reads no clock.
 template <bool Saves>
-inline lane::key_fate lane::run_quick_send(key_cell& cell) {
+inline lane::key_fate lane::run_quick_send(entity_cell& cell) {
   ended_send send{keys_.turns().remove_first_send(cell)};
   const time_point now = loop_.now();
   {
@@ -222,14 +234,127 @@ inline lane::key_fate lane::run_quick_send(key_cell& cell) {
   return key_fate::kept;
 }
 
-[[gnu::noinline]] lane::key_fate lane::end_quick_send(key_cell& cell, ended_send send) {
-  if (end_send(cell, std::move(send), loop_.now(), false) == key_fate::passed_on)
+[[gnu::noinline]] lane::key_fate lane::end_quick_send(entity_cell& cell, ended_send send) {
+  if (end_send(cell, std::move(send), loop_.now(), false, {}) == key_fate::passed_on)
     return key_fate::passed_on;
   cell.lock.lock();
   return key_fate::kept;
 }
 
-[[gnu::noinline, gnu::flatten]] lane::key_fate lane::run_next_message(key_cell& cell) {
+// It is true only for a quick call, or a send whose handler suspends.
+inline bool lane::needs_no_record(const entity_cell& cell, key_message& first) {
+  if (!defers_records_ || !cell.is_alive || !cell.worker ||
+      (cell.extras && cell.extras->deferred_calls > 0) ||
+      (checks_sends_ && spans_.wants(first.ids.trace)))
+    return false;
+  if (first.kind == message_kind::quick_call) {
+    const auto& call = static_cast<const quick_call&>(first);
+    return call.deadline > loop_.now() + min_time_without_clock &&
+           (!suspends(call.request.get()) || may_suspend(loop_.now()));
+  }
+  return first.kind == message_kind::send && !first.attributes && first.kilobytes == 0 &&
+         suspends(content_of(first)) && may_suspend(loop_.now()) &&
+         (!samples_ || timing_.skips_message());
+}
+
+inline time_point lane::begin_step() {
+  if (samples_) [[likely]]
+    return loop_.now();
+  is_sample_ = false;
+  loop_.share();
+  return begin_measuring();
+}
+
+inline lane::key_fate lane::run_unrecorded(entity_cell& cell) {
+  loop_.count_message();
+  key_message& message = keys_.turns().pop_send(cell);
+  if (message.kind == message_kind::quick_call) {
+    auto& call = static_cast<quick_call&>(message);
+    call.is_in_mailbox = false;
+    if (!suspends(call.request.get())) {
+      const bool has_timers = cell.has_timers();
+      cell.lock.unlock();
+      run_quick_call(cell, call, has_timers);
+      cell.lock.lock();
+      cell.used = loop_.now();
+      return key_fate::kept;
+    }
+  }
+  key_timers timers;
+  if (cell.has_timers()) timers.swap(cell.extras->timers);
+  cell.lock.unlock();
+  const bool is_timed = !samples_;
+  const time_point start = begin_step();
+  lane_turn& begun = turns_.take();
+  begun.runner = this;
+  if (!timers.empty()) begun.timers.swap(timers);
+  const request_id id = message.ids.request;
+  try {
+    const running_handler running(*this, start, start + send_time_);
+    begun.start_unrecorded(cell, message, slot_, start, is_timed);
+  } catch (...) {
+    begun.crash(in_place_.report_crash(id));
+  }
+  settle(begun, start, is_timed, false);
+  return key_fate::passed_on;
+}
+
+inline void lane::run_quick_call(entity_cell& cell, quick_call& call, bool has_timers) {
+  const bool is_timed = !samples_;
+  const time_point start = begin_step();
+  any_value response;
+  handler_turn::outcome reached{};
+  {
+    const running_handler running(*this, start, call.deadline);
+    const in_place_run::request_times times{call.deadline, &call.origin};
+    const in_place_run::series one(in_place_, times, &response);
+    reached = in_place_.run_object(cell, call, call.request.get(), has_timers);
+  }
+  if (reached == handler_turn::outcome::failed) [[unlikely]]
+    return end_quick_call(cell, call, nullptr, start);
+  const bool is_background = call.origin.source != call_origin::kind::caller;
+  if (is_timed || loop_.has_ticked()) [[unlikely]] {
+    note_end_of_step(start, is_timed, false);
+    const duration elapsed = loop_.now() - start;
+    if (elapsed >= min_noticed_time) return end_quick_call(cell, call, std::move(response), start);
+    is_timed ? successes_.add(elapsed, is_background) : successes_.add_untimed(is_background);
+  } else {
+    successes_.add_untimed(is_background);
+  }
+  call.wait.owns_response = true;
+  call.respond(std::move(response));
+}
+
+// Without a response, its handler has failed.
+[[gnu::noinline]] void lane::end_quick_call(entity_cell& cell, quick_call& call,
+                                            any_value&& response, time_point start) {
+  key_requests& requests = keys_.requests();
+  const std::shared_ptr<key_request> record = requests.record_of_running(cell, call, start);
+  record->start = start;
+  requests.begin(*record, slot_.path, start);
+  end_call(*record, response ? attempt_outcome(std::move(response)) : in_place_.take_failure(),
+           start, false);
+}
+
+bool lane::count_unrecorded(const call_context& context, time_point start, bool is_timed) {
+  const time_point now = is_timed || !samples_ || loop_.has_ticked() ? read_clock() : loop_.now();
+  const duration elapsed = now - start;
+  if (elapsed > options_.max_quick_time || now > context.deadline() || is_closed_) return false;
+  const bool is_background = context.origin().source != call_origin::kind::caller;
+  is_timed || elapsed >= min_noticed_time ? successes_.add(elapsed, is_background)
+                                          : successes_.add_untimed(is_background);
+  return true;
+}
+
+void lane::leave_key(entity_cell& cell, key_timers& timers) {
+  cell.lock.lock();
+  if (!timers.empty() && !cell.is_cleared) cell.more().timers.swap(timers);
+  cell.used = loop_.now();
+  keys_.turns().leave(cell);
+  if (!timers.empty()) timers.clear();
+}
+
+[[gnu::noinline, gnu::flatten]] lane::key_fate lane::run_next_message(entity_cell& cell) {
   loop_.count_message();
   has_run_time_ = false;
   const bool has_timers = cell.has_timers();
@@ -244,7 +369,7 @@ inline lane::key_fate lane::run_quick_send(key_cell& cell) {
 }
 
 // It releases the lock. Without a message, the entity is no longer running.
-inline owned_message lane::take_message(key_cell& cell) {
+inline owned_message lane::take_message(entity_cell& cell) {
   key_message& first = *cell.mailbox.first();
   if (!cell.is_alive ||
       (first.kind != message_kind::send && (!first.is_call() || first.is_waiting)))
@@ -256,7 +381,7 @@ inline owned_message lane::take_message(key_cell& cell) {
 
 inline bool lane::may_skip_clock(const key_message& message, bool is_suspending) {
   if (!samples_ || !runs_in_place_ || options_.max_open != SIZE_MAX ||
-      (message.attributes && asks_for_router(*message.attributes)) ||
+      (message.attributes && asks_for_router(*message.attributes)) || has_idempotency_key(message) ||
       spans_.wants(message.ids.trace) || (is_suspending && !may_suspend(loop_.now())))
     return false;
   if (!message.is_call())
@@ -266,8 +391,10 @@ inline bool lane::may_skip_clock(const key_message& message, bool is_suspending)
          call.deadline > loop_.now() + min_time_without_clock;
 }
 
-inline lane::key_fate lane::run_message(key_cell& cell, owned_message message, bool has_timers) {
-  const bool is_suspending = suspends(content_of(*message));
+inline lane::key_fate lane::run_message(entity_cell& cell, owned_message message, bool has_timers) {
+  const bool starts = message->kind == message_kind::start;
+  const bool is_suspending = (start_suspends_ && (starts || !cell.worker)) ||
+                             (!starts && suspends(content_of(*message)));
   if (!may_skip_clock(*message, is_suspending))
     return run_timed_message(cell, std::move(message), is_suspending);
   if (!is_suspending) {
@@ -281,7 +408,7 @@ inline lane::key_fate lane::run_message(key_cell& cell, owned_message message, b
   return key_fate::passed_on;
 }
 
-[[gnu::noinline]] lane::key_fate lane::run_timed_message(key_cell& cell, owned_message message,
+[[gnu::noinline]] lane::key_fate lane::run_timed_message(entity_cell& cell, owned_message message,
                                                          bool is_suspending) {
   if (!timing_.is_quick()) loop_.share();
   const time_point start = begin_measuring();
@@ -293,17 +420,18 @@ inline lane::key_fate lane::run_message(key_cell& cell, owned_message message, b
   }
   if (message->is_call()) call_of(*message).correct_start(start, min_noticed_time);
   std::vector<tracing::span> spans;
-  if (spans_.wants(message->ids.trace)) {
+  if (spans_.wants(message->ids.trace) && message->kind != message_kind::start) {
     const time_point turn_start = message->is_call() ? call_of(*message).start : start;
     spans = spans_.begin_alone(message->ids.trace, turn_start, start);
   }
-  if (!runs_in_place_ || is_suspending || !spans.empty() || message->kind == message_kind::timer ||
-      is_screened()) {
+  if (!runs_in_place_ || is_suspending || message->kind == message_kind::timer || is_screened() ||
+      has_idempotency_key(*message)) {
     run_turn(timed_record_of(cell, std::move(message), start, std::move(spans)), start,
              is_suspending);
     return key_fate::passed_on;
   }
   if (message->is_call()) {
+    call_of(*message).spans = std::move(spans);
     run_call(cell, call_of(*message.release()), start, true, true);
     return key_fate::kept;
   }
@@ -313,10 +441,10 @@ inline lane::key_fate lane::run_message(key_cell& cell, owned_message message, b
     send.reached = in_place_.run(cell, *send.message, {start + send_time_, &origin_of_plain_send},
                                  true, nullptr);
   }
-  return end_send(cell, std::move(send), start, true);
+  return end_send(cell, std::move(send), start, true, std::move(spans));
 }
 
-std::shared_ptr<key_request> lane::timed_record_of(key_cell& cell, owned_message message,
+std::shared_ptr<key_request> lane::timed_record_of(entity_cell& cell, owned_message message,
                                                    time_point start,
                                                    std::vector<tracing::span>&& spans) const {
   std::shared_ptr<key_request> request =
@@ -351,15 +479,21 @@ inline bool lane::may_suspend(time_point now) const {
 }
 
 // Without `is_timed`, `start` may be up to a tick too early.
-[[gnu::noinline]] lane::key_fate lane::end_send(key_cell& cell, ended_send send, time_point start,
-                                                bool is_timed) {
+[[gnu::noinline]] lane::key_fate lane::end_send(entity_cell& cell, ended_send send,
+                                                time_point start, bool is_timed,
+                                                std::vector<tracing::span> spans) {
   const duration elapsed = (is_timed ? measure(start) : read_clock()) - start;
   if (!is_timed) {
     loop_.end_run();
     timing_.sample_soon();
   }
+  if (send.message->kind == message_kind::start) {  // It is no request.
+    std::ignore = in_place_.take_failure();
+    return key_fate::kept;
+  }
   if (send.reached != handler_turn::outcome::succeeded || elapsed > options_.max_quick_time)
-    return hand_over_send(cell, std::move(send), start);
+    return hand_over_send(cell, std::move(send), start, std::move(spans));
+  if (!spans.empty()) spans_.end_alone(spans, loop_.now());
   if (!is_timed && elapsed < min_noticed_time) {
     successes_.add_untimed(true);
   } else {
@@ -368,8 +502,9 @@ inline bool lane::may_suspend(time_point now) const {
   return send.keeps_key ? key_fate::kept : key_fate::passed_on;
 }
 
-[[gnu::noinline]] lane::key_fate lane::hand_over_send(key_cell& cell, ended_send send,
-                                                      time_point start) {
+[[gnu::noinline]] lane::key_fate lane::hand_over_send(entity_cell& cell, ended_send send,
+                                                      time_point start,
+                                                      std::vector<tracing::span> spans) {
   key_requests& requests = keys_.requests();
   const bool has_failed = send.reached != handler_turn::outcome::succeeded;
   if (has_failed && !send.keeps_key) {  // Nothing can run it again.
@@ -381,6 +516,7 @@ inline bool lane::may_suspend(time_point now) const {
       requests.record_of(cell, std::move(send.message), start);
   request->worker = &slot_.path;
   request->attempt_start = start;
+  request->spans = std::move(spans);
   // Nobody reads the response to a send.
   attempt_outcome outcome =
       has_failed ? attempt_outcome(in_place_.take_failure()) : request->request;
@@ -393,10 +529,10 @@ inline bool lane::may_suspend(time_point now) const {
 [[gnu::noinline]] void lane::hand_over(key_request& request, attempt_outcome&& outcome) {
   if (!is_closed_) report_successes();
   keys_.requests().hand_over(request, std::move(outcome), routes());
-  samples_ = skips_sends_ = runs_series_ = false;
+  samples_ = defers_records_ = skips_sends_ = runs_series_ = false;
 }
 
-inline void lane::run_call(key_cell& cell, key_request& call, time_point start, bool is_timed,
+inline void lane::run_call(entity_cell& cell, key_request& call, time_point start, bool is_timed,
                            bool has_timers) {
   const std::shared_ptr<key_request> alive = call.self;
   keys_.requests().begin(call, slot_.path, start);
@@ -453,7 +589,7 @@ inline void lane::run_call(key_cell& cell, key_request& call, time_point start, 
   const request_screen* const screen = setup_->screen.get();
   begun.take_over(request);
   const result<fatal_mark> mark =
-      screen != nullptr ? screen->check(job, seam_ != nullptr && is_poisoned(job)) : fatal_mark();
+      screen != nullptr && !request->is_start ? screen->check(job, seam_ != nullptr && is_poisoned(job)) : fatal_mark();
   if (!mark) return begun.crash(error_with_cause(mark.error()));
   begun.mark = *mark;
   const marked_scope marked(screen, *mark);
@@ -470,6 +606,7 @@ inline void lane::run_call(key_cell& cell, key_request& call, time_point start, 
 [[gnu::noinline, gnu::flatten]] void lane::resume(lane_turn& resumed) {
   loop_.count_message();
   if (!resumed.claim()) return;
+  resumed.runner = this;
   const bool is_timed = !samples_ || !timing_.skips_message();
   is_sample_ = is_timed && samples_ && timing_.takes_sample();
   if (!timing_.is_quick()) loop_.share();
@@ -493,7 +630,9 @@ inline void lane::settle(lane_turn& turn_that_ran, time_point start, bool is_tim
   if (turn_that_ran.has_outcome()) respond(turn_that_ran, knows_time);
   if (owes_time()) [[unlikely]]
     return paused_turns_.push_back(&turn_that_ran);
+  const bool needs_review = turn_that_ran.has_unrecorded();
   turns_.leave(turn_that_ran);
+  if (needs_review) keys_.expect_review();
 }
 
 [[gnu::noinline]] void lane::note_end_of_step(time_point start, bool is_timed, bool is_later_work) {
@@ -539,6 +678,11 @@ void lane::close() {
                                       time_point now) {
   if (!key_requests::claim(request)) return;
   auto* const response = std::get_if<any_value>(&outcome);
+  if (request.is_start) [[unlikely]] {
+    return keys_.requests().finish(request, response != nullptr
+                                                ? any_result(std::move(*response))
+                                                : to_error(std::get<caf::error>(outcome)));
+  }
   const duration elapsed = now - request.start;
   if (response == nullptr || now > request.deadline || elapsed > options_.max_quick_time ||
       is_closed_)

@@ -26,6 +26,12 @@ class alignas(2 * cache_line_bytes) lane {
   void resume(lane_turn& resumed);
   void report_successes();
 
+  // For a turn without a record that it runs.
+  /// For a success. Returns false if that was so slow that it needs a record.
+  [[nodiscard]] bool count_unrecorded(const call_context& context, time_point start, bool is_timed);
+  /// The entity gets the timers, and is free.
+  void leave_key(entity_cell& cell, key_timers& timers);
+
   // For a lane of a worker.
   /// Follows each pause for simulated time.
   void end_pause();
@@ -46,44 +52,50 @@ class alignas(2 * cache_line_bytes) lane {
   /// What has ended a series of sends.
   struct series_end {
     ready_item foreign = {};
-    key_cell* unusual = nullptr;  // It is running and locked, unless `send` has run for it.
+    entity_cell* unusual = nullptr;  // It is running and locked, unless `send` has run for it.
     key_message* send = nullptr;
     handler_turn::outcome reached = handler_turn::outcome::succeeded;
   };
 
-  [[nodiscard]] ready_item run_series(key_cell& first);
-  [[nodiscard]] series_end run_plain_sends(key_cell* cell, std::uint32_t& left);
-  [[nodiscard]] bool is_plain_send(const key_cell& cell, key_message* first) const;
-  [[nodiscard]] bool ends_row(const key_cell& cell, int in_row) const;
+  [[nodiscard]] ready_item run_series(entity_cell& first);
+  [[nodiscard]] series_end run_plain_sends(entity_cell* cell, std::uint32_t& left);
+  [[nodiscard]] bool is_plain_send(const entity_cell& cell, key_message* first) const;
+  [[nodiscard]] bool ends_row(const entity_cell& cell, int in_row) const;
   [[nodiscard]] bool is_own_key(ready_item item) const;
   void finish_series(const series_end& end);
   /// Runs messages of a running entity that is locked, and leaves it.
-  void run_claimed(key_cell& cell);
+  void run_claimed(entity_cell& cell);
 
   // These need the lock of a running entity. It is held again after `kept`.
   template <bool Saves>
-  void run_key(key_cell& cell);
+  void run_key(entity_cell& cell);
   template <bool Saves>
-  [[nodiscard]] bool is_quick_send(const key_cell& cell, key_message& first);
+  [[nodiscard]] bool is_quick_send(const entity_cell& cell, key_message& first);
   template <bool Saves>
-  [[nodiscard]] key_fate run_quick_send(key_cell& cell);
-  [[nodiscard]] key_fate run_next_message(key_cell& cell);
-  [[nodiscard]] owned_message take_message(key_cell& cell);
+  [[nodiscard]] key_fate run_quick_send(entity_cell& cell);
+  [[nodiscard]] bool needs_no_record(const entity_cell& cell, key_message& first);
+  [[nodiscard]] key_fate run_unrecorded(entity_cell& cell);
+  void run_quick_call(entity_cell& cell, quick_call& call, bool has_timers);
+  void end_quick_call(entity_cell& cell, quick_call& call, any_value&& response, time_point start);
+  [[nodiscard]] key_fate run_next_message(entity_cell& cell);
+  [[nodiscard]] owned_message take_message(entity_cell& cell);
 
-  [[nodiscard]] key_fate end_quick_send(key_cell& cell, ended_send send);
+  [[nodiscard]] key_fate end_quick_send(entity_cell& cell, ended_send send);
   [[nodiscard]] bool suspends(const void* content) const;
-  [[nodiscard]] key_fate run_message(key_cell& cell, owned_message message, bool has_timers);
+  [[nodiscard]] key_fate run_message(entity_cell& cell, owned_message message, bool has_timers);
   [[nodiscard]] bool may_skip_clock(const key_message& message, bool is_suspending);
-  [[nodiscard]] key_fate run_timed_message(key_cell& cell, owned_message message,
+  [[nodiscard]] key_fate run_timed_message(entity_cell& cell, owned_message message,
                                            bool is_suspending);
   [[nodiscard]] std::shared_ptr<key_request> timed_record_of(
-      key_cell& cell, owned_message message, time_point start,
+      entity_cell& cell, owned_message message, time_point start,
       std::vector<tracing::span>&& spans) const;
   [[nodiscard]] bool may_begin(key_message& message, time_point now) const;
   [[nodiscard]] bool may_suspend(time_point now) const;
-  [[nodiscard]] key_fate end_send(key_cell& cell, ended_send send, time_point start, bool is_timed);
-  [[nodiscard]] key_fate hand_over_send(key_cell& cell, ended_send send, time_point start);
-  void run_call(key_cell& cell, key_request& call, time_point start, bool is_timed,
+  [[nodiscard]] key_fate end_send(entity_cell& cell, ended_send send, time_point start,
+                                  bool is_timed, std::vector<tracing::span> spans);
+  [[nodiscard]] key_fate hand_over_send(entity_cell& cell, ended_send send, time_point start,
+                                        std::vector<tracing::span> spans);
+  void run_call(entity_cell& cell, key_request& call, time_point start, bool is_timed,
                 bool has_timers);
   void end_call(key_request& call, attempt_outcome&& outcome, time_point start, bool is_timed);
 
@@ -93,6 +105,7 @@ class alignas(2 * cache_line_bytes) lane {
   }
   void start_screened(lane_turn& begun, const std::shared_ptr<key_request>& request,
                       time_point now);
+  [[nodiscard]] time_point begin_step();
   /// Follows code of the program. Without `is_timed`, `start` may be up to a tick too early.
   void settle(lane_turn& turn_that_ran, time_point start, bool is_timed, bool is_later_work);
   void note_end_of_step(time_point start, bool is_timed, bool is_later_work);
@@ -123,6 +136,7 @@ class alignas(2 * cache_line_bytes) lane {
   const std::shared_ptr<worker_activity> activity_;
   const duration send_time_ = keys_.parts().runners->send_time();
   const suspension_test suspends_;  // null if no handler does
+  const bool start_suspends_ = keys_.setup().worker().start_suspends;
   const bool saves_ = keys_.setup().saves();
   const bool runs_in_place_ = !saves_ && !options_.is_blocking;
   // An idle time needs the clock.
@@ -143,6 +157,7 @@ class alignas(2 * cache_line_bytes) lane {
   bool is_closed_ = false;
   // Its loop is hot, it is quick, it needs no permits, and nothing needs the time of each message.
   bool samples_ = false;
+  bool defers_records_ = false;  // Its loop is hot, it has no `save`, and nothing needs to see each message.
   bool skips_sends_ = false;   // likewise, with `has_quick_sends_`
   bool runs_series_ = false;   // likewise, without `save`
   bool checks_sends_ = false;  // A plain send may suspend, or need a span.

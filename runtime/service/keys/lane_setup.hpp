@@ -41,6 +41,7 @@ struct lane_setup {
   std::shared_ptr<worker_queue> queue;
   std::shared_ptr<const task_scope> scope;       // Each turn has a copy of what never changes.
   std::shared_ptr<const request_screen> screen;  // may be null
+  shared_attributes as_caller;  // It has no owner, so that no call counts references.
   code_site site;
   std::uint64_t seed = 0;
 };

@@ -1,5 +1,8 @@
 #include "runtime/service/keys/lane_turn.hpp"
 
+#include <algorithm>
+#include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -7,8 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/service/keys/in_place_run.hpp"
-#include "runtime/service/keys/local_keys.hpp"
+#include "runtime/service/keys/lane.hpp"
 #include "runtime/service/worker/worker_responses.hpp"
 
 namespace troupe::detail {
@@ -17,7 +19,8 @@ lane_turn::own_scope::own_scope(lane_turn& owner, const lane_setup& setup, std::
     : task_scope(seed, setup.scope->stop, setup.scope->log),
       owner_(&owner),
       host_(setup.host.get()) {
-  as_caller = setup.scope->as_caller;
+  own_turn = &owner;
+  as_caller = setup.as_caller;
   traces = setup.scope->traces;
   service_id = setup.scope->service_id;
   awaited_calls = &setup.queue->awaited_calls;
@@ -34,21 +37,118 @@ void lane_turn::own_scope::post(std::uint64_t open_request_key, std::function<vo
 [[gnu::hot]] void lane_turn::own_scope::post_to(std::uint64_t /*open_request_key*/,
                                                 void (*function)(void*),
                                                 std::shared_ptr<void>&& argument) {
-  lane_turn& own = *owner_;
-  lock hold(own.lock_);
-  if (own.is_shut_) [[unlikely]]
-    return;
-  own.added_.emplace_back(function, std::move(argument));
-  if (own.is_running_ || own.is_listed_) return;
-  own.is_listed_ = true;
-  if (!own.self_) own.self_ = own.shared_from_this();
+  lock hold(owner_->lock_);
+  if (!owner_->is_shut_) [[likely]]
+    owner_->add_posted({function, std::move(argument)}, hold);
+}
+
+inline void lane_turn::add_posted(posted&& function, lock& hold) {
+  added_.push_back(std::move(function));
+  if (is_running_ || is_listed_) return hold.unlock();
+  is_listed_ = true;
+  if (!self_) self_ = shared_from_this();
   hold.unlock();
-  own.scheduler_->add(own);
+  scheduler_->add(*this);
+}
+
+void lane_turn::post_response(quick_call& call) {
+  std::shared_ptr<turn> last;
+  lock hold(lock_);
+  ++answered_calls_;
+  if (is_shut_) [[unlikely]] {
+    if (!is_running_ && !is_listed_ && answered_calls_ == sent_calls_) last.swap(self_);
+    return;
+  }
+  const auto take = [](void* answered) {
+    auto& own = *static_cast<quick_call*>(answered);
+    own.caller->take_response(own);
+  };
+  add_posted({take, {std::shared_ptr<void>(), &call}}, hold);
+}
+
+void lane_turn::add_call(const std::shared_ptr<quick_call>& call) {
+  call->index = static_cast<std::uint32_t>(calls_.size());
+  calls_.push_back(call);
+  ++sent_calls_;
+  ++unreviewed_calls_;
+  if (!has_unrecorded()) unrecorded_since_.store(call->sent, std::memory_order_relaxed);
+}
+
+inline void lane_turn::note_recorded() noexcept {
+  if (unreviewed_calls_ == 0 && unrecorded_.message == nullptr)
+    unrecorded_since_.store(time_point::max(), std::memory_order_relaxed);
+}
+
+// The frame of the call may still refer to it.
+[[gnu::hot]] void lane_turn::take_response(quick_call& call) {
+  const std::shared_ptr<quick_call> ended = std::move(calls_[call.index]);
+  if (call.index + 1 < calls_.size())
+    (calls_[call.index] = std::move(calls_.back()))->index = call.index;
+  calls_.pop_back();
+  const any_result& response = call.wait.response.value();
+  if (call.waiter) [[unlikely]] {
+    scope_.cancel_timer(call.timer);
+    scope_.awaited_calls->fetch_sub(1, std::memory_order_relaxed);
+    call.waiter->end_key_call(response ? error() : response.error());
+  } else {
+    --unreviewed_calls_;
+    note_recorded();
+    if (!response && is_open) [[unlikely]] {
+      ++request_of_session(this)->open_key_calls;
+      request->end_key_call(response.error());
+    }
+  }
+  suspension::state::resume(&call.wait);
+}
+
+time_point lane_turn::unrecorded_since() {
+  const lock hold(lock_);  // So it sees what was stored before the turn has stopped running.
+  return unrecorded_since_.load(std::memory_order_relaxed);
+}
+
+void lane_turn::post_review(std::shared_ptr<lane_turn> slow) {
+  lane_turn& own = *slow;
+  own.unrecorded_since_.store(time_point::max(), std::memory_order_relaxed);
+  own.scope_.post_to(
+      0, [](void* due) { static_cast<lane_turn*>(due)->review(); },
+      std::shared_ptr<void>(std::move(slow)));
+}
+
+void lane_turn::review() {
+  if (!is_open) return;
+  make_record();
+  for (const std::shared_ptr<quick_call>& call : calls_) {
+    if (call->waiter) continue;
+    --unreviewed_calls_;
+    ++request->open_key_calls;
+    request_of(*request).has_awaited_key.store(true, std::memory_order_relaxed);
+    scope_.awaited_calls->fetch_add(1, std::memory_order_relaxed);
+    watch_call(call, 4 * max_unrecorded_time);
+  }
+  note_recorded();
+}
+
+// The other turns of a cycle may get their records later, so it looks again. The deadline is for a handler that holds its
+// thread: any other call has a record that ends it.
+void lane_turn::watch_call(const std::shared_ptr<quick_call>& call, duration pause) {
+  constexpr duration max_pause = std::chrono::seconds(2);
+  const time_point end = call->deadline + watchdog::held_grace;
+  const time_point now = scope_.now();
+  if (now >= end && call->waiter) {
+    if (task_frame* const waiting = std::exchange(call->wait.frame, nullptr))
+      waiting->interrupt({errc::deadline_exceeded, "no answer before the deadline"});
+    return;
+  }
+  call->cell->keys().requests().review(*call, request);
+  call->timer = scope_.start_timer(
+      {.due = pause > max_pause ? end : std::min(now + pause, end),
+       .call = [this, call, pause](call_context& /*context*/) { watch_call(call, 8 * pause); }});
 }
 
 std::uint64_t lane_turn::own_scope::start_timer(timer_order order) {
   lane_turn& own = *owner_;
   if (!own.is_open) return 0;
+  own.make_record();
   if (!own.sleeps_) own.sleeps_ = std::make_unique<timer_table>();
   const bool is_next = order.due < own.sleeps_->next_due();
   const std::uint64_t id = own.sleeps_->add(std::move(order));
@@ -63,7 +163,7 @@ void lane_turn::own_scope::cancel_timer(std::uint64_t id) {
 /// Exists while code of the program runs for the turn.
 class lane_turn::running_code {
  public:
-  running_code(lane_turn& own, key_cell* cell) noexcept
+  running_code(lane_turn& own, entity_cell* cell) noexcept
       : in_call_(own.call_), outer_(std::exchange(task_scope::of_thread, &own.scope_)) {
     if (cell != nullptr) key_of_thread = {.session = &own, .client = cell};
   }
@@ -116,14 +216,64 @@ void lane_turn::start(const std::shared_ptr<key_request>& taken) {
     respond(*std::move(at_once));
 }
 
+void lane_turn::start_unrecorded(entity_cell& cell, key_message& message, lane_slot& slot,
+                                 time_point start, bool is_timed) {
+  unrecorded_ = {.message = &message, .slot = &slot, .start = start, .is_timed = is_timed};
+  unrecorded_since_.store(start, std::memory_order_relaxed);
+  slot.suspended.fetch_add(1, std::memory_order_relaxed);
+  const bool is_call = message.kind == message_kind::quick_call;
+  if (is_call) {
+    const auto& call = static_cast<const quick_call&>(message);
+    context().reuse_for(call.ids, call.deadline, call.attributes, call.origin);
+  } else {
+    context().reuse_for(message.ids, start + cell.send_time(), nullptr,
+                        {.source = call_origin::kind::send});
+  }
+  call_.ids = message.ids;
+  const running_code running(*this, &cell);
+  begin_unrecorded(cell, content_of(message), is_call);
+}
+
+[[gnu::noinline]] void lane_turn::make_record() {
+  if (unrecorded_.message == nullptr) return;
+  const unrecorded_request begun = std::exchange(unrecorded_, {});
+  key_requests& requests = cell()->keys().requests();
+  unanswered_ = requests.record_of_running(*cell(), *begun.message, begun.start);
+  unanswered_->timed = key_request::timing::none;
+  unanswered_->counted_in = &begun.slot->suspended;
+  requests.take_running_key(*unanswered_);
+  adopt(unanswered_);
+  requests.begin(*unanswered_, begun.slot->path, begun.start);
+  note_recorded();
+}
+
+// A context that the program has kept needs the name of the entity.
+bool lane_turn::finish_unrecorded(any_result& returned) {
+  if (!returned || is_erased || !sends.empty() || !is_unshared() ||
+      !runner->count_unrecorded(context(), unrecorded_.start, unrecorded_.is_timed)) [[unlikely]]
+    return false;
+  key_message& message = *std::exchange(unrecorded_.message, nullptr);
+  unrecorded_.slot->suspended.fetch_sub(1, std::memory_order_relaxed);
+  is_open = false;
+  is_over = true;
+  key = nullptr;
+  on_end();
+  const bool is_call = message.kind == message_kind::quick_call;
+  if (!is_call) message_deleter()(&message);
+  runner->leave_key(*cell(), timers);
+  if (!is_call) return true;
+  auto& call = static_cast<quick_call&>(message);
+  call.wait.owns_response = true;
+  call.respond(std::move(returned));
+  return true;
+}
+
 void lane_turn::run_next() {
   const posted function = std::move(taken_[next_++]);
-  const running_code running(*this, is_open ? request_of(*request).cell.get() : nullptr);
-  if (unconfirmed() == nullptr && mark.fingerprint == 0) [[likely]]
+  const running_code running(*this, is_open ? cell() : nullptr);
+  const output_scope holding(output());
+  if (mark.fingerprint == 0) [[likely]]
     return function.call(function.argument.get());
-  // The function may end the turn.
-  const unconfirmed_state seen = unconfirmed() != nullptr ? *unconfirmed() : unconfirmed_state();
-  const unconfirmed_scope gated(seen.gate ? &seen : nullptr);
   const marked_scope marked(setup_->screen.get(), mark);
   function.call(function.argument.get());
 }
@@ -138,6 +288,7 @@ void lane_turn::respond(any_result&& returned) {
 }
 
 void lane_turn::crash(caf::error reason) {
+  make_record();
   if (unanswered_ && !outcome_) outcome_.emplace(std::move(reason));
   end(false);
 }
@@ -145,6 +296,7 @@ void lane_turn::crash(caf::error reason) {
 void lane_turn::release() { borrower != nullptr ? borrower->release_key(*this) : turn::release(); }
 
 void lane_turn::on_end() {
+  unrecorded_since_.store(time_point::max(), std::memory_order_relaxed);
   if (!sleeps_) return;
   sleeps_->clear();
   sleeps_.reset();
@@ -154,7 +306,7 @@ void lane_turn::on_end() {
 void lane_turn::publish_next_timer() {
   const time_point due = sleeps_->next_due();
   scheduler_->turns().set_due(entry_, due);
-  request_of(*request).cell->keys().ring_by(due);
+  cell()->keys().ring_by(due);
 }
 
 void lane_turn::post_timers(std::shared_ptr<lane_turn> sleeper) {
@@ -218,7 +370,7 @@ bool lane_turn::is_unshared() const noexcept {
     is_running_ = false;
     return false;
   }
-  if (reused_by != setup_.get() || unanswered_ || !is_unshared()) [[unlikely]]
+  if (reused_by != setup_.get() || unanswered_ || !calls_.empty() || !is_unshared()) [[unlikely]]
     return leave_otherwise(hold);
   hold.unlock();
   reset();
@@ -243,13 +395,15 @@ bool lane_turn::is_unshared() const noexcept {
     scheduler_->add(*this);
     return false;
   }
-  const std::shared_ptr<turn> last = is_listed_ || is_open ? nullptr : std::move(self_);
+  const bool is_needed = is_listed_ || is_open || answered_calls_ != sent_calls_;
+  const std::shared_ptr<turn> last = is_needed ? nullptr : std::move(self_);
   hold.unlock();
   return false;
 }
 
 // The router sends a request again that gets `request_receiver_down`, so one that must not run twice gets another error.
 void lane_turn::abandon() {
+  make_record();
   if (const std::shared_ptr<key_request> job = std::move(unanswered_);
       job && key_requests::claim(*job)) {
     job->cell->keys().requests().hand_over(
@@ -260,6 +414,9 @@ void lane_turn::abandon() {
         false);
   }
   end(false);
+  for (const std::shared_ptr<quick_call>& call : calls_) {
+    if (call->waiter && std::exchange(call->timer, 0) != 0) --*scope_.awaited_calls;
+  }
   next_ = 0;
   taken_.clear();
   added_.clear();  // Nobody adds to a turn that is shut.

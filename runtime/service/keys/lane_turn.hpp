@@ -19,6 +19,8 @@
 namespace troupe::detail {
 
 class in_place_run;
+class lane;
+struct quick_call;
 
 /// A turn that a lane has begun, and the scope of its handler. What is posted to that scope makes the turn ready, and any
 /// loop of its class goes on with it. A lane uses it again unless the program has kept its context.
@@ -26,7 +28,7 @@ class in_place_run;
 ///   running -> waiting -> listed -> running -> ...        Whoever has it *running* may use all its members.
 ///
 /// `lock_` guards those states and the posted functions, and no other lock is taken under it. The turn keeps itself alive
-/// while it is open, listed or running.
+/// while it is open, listed or running, and while a `quick_call` of it has no response.
 class lane_turn final : public turn {
  public:
   /// Returns one that is running.
@@ -49,9 +51,23 @@ class lane_turn final : public turn {
   /// Its class has lost its last worker. The turn ends as soon as it does not run, and takes no more functions.
   void shut();
   static void post_timers(std::shared_ptr<lane_turn> sleeper);
+  void post_response(quick_call& call);
+  /// Since when it or one of its calls has been open without a record, or `time_point::max()`.
+  [[nodiscard]] time_point unrecorded_since();
+  /// All of those get a record.
+  static void post_review(std::shared_ptr<lane_turn> slow);
 
   // For whoever has it running. `start` and `run_next` pass on the exceptions of the program.
   void start(const std::shared_ptr<key_request>& taken);
+  /// See `begin_unrecorded`. It takes over the message, and counts in `lane_slot::suspended`.
+  void start_unrecorded(entity_cell& cell, key_message& message, lane_slot& slot, time_point start,
+                        bool is_timed);
+  void make_record() override;
+  /// Follows the sending of the call.
+  void add_call(const std::shared_ptr<quick_call>& call);
+  [[nodiscard]] bool has_unrecorded() const noexcept {
+    return unrecorded_since_.load(std::memory_order_relaxed) != time_point::max();
+  }
   [[nodiscard]] bool has_next() const noexcept { return next_ < taken_.size(); }
   void run_next();
   /// May precede `start`.
@@ -76,6 +92,7 @@ class lane_turn final : public turn {
   using turn::reset;
 
   fatal_mark mark;                   // of its request
+  lane* runner = nullptr;            // that has it running
   in_place_run* borrower = nullptr;  // gets `release`, if the turn is only the context of that
 
  private:
@@ -100,12 +117,26 @@ class lane_turn final : public turn {
     void (*call)(void*) = nullptr;
     std::shared_ptr<void> argument;
   };
+  /// A request without a record.
+  struct unrecorded_request {
+    key_message* message = nullptr;  // null if there is none
+    lane_slot* slot = nullptr;
+    time_point start;
+    bool is_timed = false;
+  };
   class running_code;
   using lock = std::unique_lock<spin_lock>;
 
   void on_suspension() override { context().set_open_request_key(1); }
   void respond(any_result&& returned) override;
   void on_end() override;
+  [[nodiscard]] bool finish_unrecorded(any_result& returned) override;
+  /// Releases the lock.
+  void add_posted(posted&& function, lock& hold);
+  void take_response(quick_call& call);
+  void review();
+  void watch_call(const std::shared_ptr<quick_call>& call, duration pause);
+  void note_recorded() noexcept;
   void release() override;
   void run_timers();
   void publish_next_timer();
@@ -122,11 +153,17 @@ class lane_turn final : public turn {
   std::size_t next_ = 0;                 // in `taken_`
   std::unique_ptr<timer_table> sleeps_;  // null until it needs one
   registered_turn entry_;
+  unrecorded_request unrecorded_;
+  std::vector<std::shared_ptr<quick_call>> calls_;  // until it has taken their responses
+  std::uint32_t unreviewed_calls_ = 0;
+  std::uint32_t sent_calls_ = 0;
+  std::atomic<time_point> unrecorded_since_ = time_point::max();
 
   spin_lock lock_;
   bool is_running_ = true;
   bool is_listed_ = false;
   bool is_shut_ = false;
+  std::uint32_t answered_calls_ = 0;
   std::vector<posted> added_;
   std::shared_ptr<turn> self_;
 };
@@ -150,7 +187,7 @@ class turn_pool {
   void leave(lane_turn& left);
 
  private:
-  static constexpr std::size_t max_spare = 256;
+  static constexpr std::size_t max_spare = 1024;
 
   const key_runner_setup* runners_;
   const std::shared_ptr<const lane_setup> setup_;

@@ -23,13 +23,13 @@ class lone_scope final : public task_scope {
 };
 
 // The steps that one of them leads to wait for their turn.
-void run_without_worker(std::shared_ptr<key_cell> cell) {
-  static thread_local std::vector<std::shared_ptr<key_cell>>* of_thread = nullptr;
+void run_without_worker(std::shared_ptr<entity_cell> cell) {
+  static thread_local std::vector<std::shared_ptr<entity_cell>>* of_thread = nullptr;
   if (of_thread != nullptr) return of_thread->push_back(std::move(cell));
-  std::vector<std::shared_ptr<key_cell>> waiting{std::move(cell)};
+  std::vector<std::shared_ptr<entity_cell>> waiting{std::move(cell)};
   of_thread = &waiting;
   while (!waiting.empty()) {
-    const std::shared_ptr<key_cell> next = std::move(waiting.back());
+    const std::shared_ptr<entity_cell> next = std::move(waiting.back());
     waiting.pop_back();
     next->keys().supervisor().proceed(*next, std::make_shared<lone_scope>(next->keys()));
   }
@@ -38,7 +38,7 @@ void run_without_worker(std::shared_ptr<key_cell> cell) {
 
 }  // namespace
 
-void life_steps::add(std::shared_ptr<key_cell> cell) {
+void life_steps::add(std::shared_ptr<entity_cell> cell) {
   lock hold(lock_);
   if (is_closed_ || workers_.empty()) {
     hold.unlock();
@@ -67,10 +67,10 @@ void life_steps::call_workers(lock& hold) {
   }
 }
 
-std::shared_ptr<key_cell> life_steps::take() {
+std::shared_ptr<entity_cell> life_steps::take() {
   const std::lock_guard hold(lock_);
   if (waiting_.empty()) return nullptr;
-  std::shared_ptr<key_cell> cell = std::move(waiting_.front());
+  std::shared_ptr<entity_cell> cell = std::move(waiting_.front());
   waiting_.pop_front();
   return cell;
 }
@@ -80,7 +80,7 @@ void life_steps::run(std::size_t index, const std::shared_ptr<task_scope>& scope
   constexpr duration max_time = std::chrono::microseconds(200);
   const time_point end = keys_.now() + max_time;
   for (int count = 0; count < max_steps_in_row && (count == 0 || keys_.now() < end); ++count) {
-    const std::shared_ptr<key_cell> cell = take();
+    const std::shared_ptr<entity_cell> cell = take();
     if (!cell) break;
     keys_.supervisor().proceed(*cell, scope);
     keys_.activity().remove();
@@ -108,7 +108,7 @@ void life_steps::close() {
     const std::lock_guard hold(lock_);
     is_closed_ = true;
   }
-  while (std::shared_ptr<key_cell> cell = take()) {
+  while (std::shared_ptr<entity_cell> cell = take()) {
     run_without_worker(std::move(cell));
     keys_.activity().remove();
   }

@@ -18,7 +18,7 @@ class life_steps {
  public:
   life_steps(local_keys& keys, std::size_t workers) : keys_(keys), workers_(workers) {}
 
-  void add(std::shared_ptr<key_cell> cell);
+  void add(std::shared_ptr<entity_cell> cell);
   /// For each incarnation of the worker with this index.
   void attach(std::size_t index, const handler_runner& runner);
   void detach(std::size_t index, const handler_runner& runner);
@@ -36,11 +36,11 @@ class life_steps {
   /// Releases the lock.
   void call_workers(lock& hold);
   void run(std::size_t index, const std::shared_ptr<task_scope>& scope);
-  [[nodiscard]] std::shared_ptr<key_cell> take();
+  [[nodiscard]] std::shared_ptr<entity_cell> take();
 
   local_keys& keys_;
   spin_lock lock_;
-  std::deque<std::shared_ptr<key_cell>> waiting_;
+  std::deque<std::shared_ptr<entity_cell>> waiting_;
   std::vector<worker> workers_;
   bool is_closed_ = false;
 };

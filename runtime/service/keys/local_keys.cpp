@@ -36,7 +36,7 @@ local_keys::local_keys(dependencies deps, const service_options& options)
 std::optional<error> local_keys::call(const std::string& key, outgoing_request& request,
                                       key_callback& done) {
   error problem;
-  const std::shared_ptr<key_cell> cell = directory_.find_or_add(std::string(key));
+  const std::shared_ptr<entity_cell> cell = directory_.find_or_add(std::string(key));
   if (requests_.call(*cell, request, done, problem) == delivery::left_to_cluster)
     return std::nullopt;
   return problem;
@@ -44,7 +44,7 @@ std::optional<error> local_keys::call(const std::string& key, outgoing_request& 
 
 std::optional<error> local_keys::post(const std::string& key, const outgoing_request& request,
                                       send_mode mode) {
-  const std::shared_ptr<key_cell> cell = directory_.find_or_add(std::string(key));
+  const std::shared_ptr<entity_cell> cell = directory_.find_or_add(std::string(key));
   any_value content = request.content;
   owned_message message =
       make_message(mode == send_mode::if_alive ? message_kind::notice : message_kind::send,
@@ -58,10 +58,10 @@ std::optional<error> local_keys::post(const std::string& key, const outgoing_req
   return not_run(std::move(problem));
 }
 
-void local_keys::inspect(const std::function<void(const key_cell&)>& visit) const {
+void local_keys::inspect(const std::function<void(const entity_cell&)>& visit) const {
   constexpr std::size_t keys_in_slice = 256;
   const auto slices = static_cast<std::uint32_t>(std::bit_ceil(alive() / keys_in_slice));
-  const std::function<void(key_cell&)> visit_locked = [&](const key_cell& cell) {
+  const std::function<void(entity_cell&)> visit_locked = [&](const entity_cell& cell) {
     const std::lock_guard hold(cell.lock);
     if (cell.exists()) visit(cell);
   };
@@ -109,11 +109,11 @@ void local_keys::drop_ready_keys() {
 }
 
 void local_keys::route_waiting_calls(time_point time) {
-  std::vector<std::shared_ptr<key_cell>> cells;
+  std::vector<std::shared_ptr<entity_cell>> cells;
   scheduler_->for_each_key_with_calls(
-      [&](key_cell& cell) { cells.push_back(cell.shared_from_this()); });
+      [&](entity_cell& cell) { cells.push_back(cell.shared_from_this()); });
   bool has_younger = false;
-  for (const std::shared_ptr<key_cell>& cell : cells) {
+  for (const std::shared_ptr<entity_cell>& cell : cells) {
     if (permits_.take_ready_call(*cell, nullptr, time - max_wait_for_lane)) continue;
     const std::lock_guard hold(cell->lock);
     has_younger |= cell->phase == key_phase::ready && cell->mailbox.first() != nullptr &&
@@ -124,8 +124,24 @@ void local_keys::route_waiting_calls(time_point time) {
 
 void local_keys::attach(const caf::actor& alarm) {
   alarm_.set(alarm);
-  if (!alarm) return void(obstacles_ |= no_alarm);
-  obstacles_ &= static_cast<std::uint8_t>(~no_alarm);
+  if (alarm) return void(obstacles_ &= static_cast<std::uint8_t>(~no_alarm));
+  obstacles_ |= no_alarm;
+  review_turns(time_point::max());
+}
+
+[[gnu::noinline]] void local_keys::plan_review() {
+  activity().add();
+  const time_point due = now() + (2 * max_unrecorded_time);
+  next_review_ = due;
+  if (is_review_planned_.exchange(true)) return activity().remove();
+  obstacles_ >= no_alarm ? review_turns(time_point::max()) : ring_by(due);
+}
+
+// A turn that lacks a record after the flag was cleared is found here, or its lane sets the flag again.
+void local_keys::review_turns(time_point time) {
+  if (!is_review_planned_.exchange(false)) return;
+  if (scheduler_->turns().review(time)) plan_review();
+  activity().remove();
 }
 
 bool local_keys::lower_next_tick(time_point due) noexcept {
@@ -152,7 +168,7 @@ time_point local_keys::tick() {
     request->start = time;
     requests_.route(*request);
   }
-  for (const std::shared_ptr<key_cell>& cell : lifecycle_.take_due(time)) {
+  for (const std::shared_ptr<entity_cell>& cell : lifecycle_.take_due(time)) {
     key_effects effects;
     cell_lock hold(cell->lock);
     if (cell->alarm) cell->alarm->due = time_point::max();
@@ -164,20 +180,22 @@ time_point local_keys::tick() {
     turns_.apply(*cell, effects);
   }
   scheduler_->turns().ring(time);
+  if (time >= next_review_.load()) review_turns(time - max_unrecorded_time);
   if (has_waiting_calls_.exchange(false)) route_waiting_calls(time);
   next_tick_ = time_point::max();
   const time_point for_calls = has_waiting_calls_ ? time + max_wait_for_lane : time_point::max();
+  const time_point for_turns = is_review_planned_ ? next_review_.load() : time_point::max();
   std::ignore =
-      lower_next_tick(std::min({for_calls, requests_.next_deadline(), permits_.next_due(),
+      lower_next_tick(std::min({for_calls, for_turns, requests_.next_deadline(), permits_.next_due(),
                                 lifecycle_.next_alarm(), scheduler_->turns().next_due()}));
   return next_tick_;
 }
 
 void local_keys::clear(const error& reason,
                        const std::function<void(std::function<void()>)>& finish) {
-  using cleared_key = std::pair<std::shared_ptr<key_cell>, key_effects>;
+  using cleared_key = std::pair<std::shared_ptr<entity_cell>, key_effects>;
   const auto cleared = std::make_shared<std::deque<cleared_key>>();
-  directory_.for_each([&](key_cell& cell) {
+  directory_.for_each([&](entity_cell& cell) {
     auto& [kept, effects] = cleared->emplace_back(cell.shared_from_this(), key_effects());
     const std::lock_guard hold(cell.lock);
     turns_.clear(cell, reason, effects);
@@ -208,7 +226,8 @@ void local_keys::close() {
   if (const std::size_t alive = lifecycle_.alive(); alive > 0 && setup().cluster)
     log.warn("keys_dropped", {{"service", name()}, {"keys", std::to_string(alive)}});
   steps_.close();
-  directory_.for_each([this](key_cell& cell) {
+  review_turns(time_point::max());
+  directory_.for_each([this](entity_cell& cell) {
     key_effects effects;
     cell_lock hold(cell.lock);
     turns_.clear(cell, closure_, effects);

@@ -11,6 +11,7 @@
 #include "runtime/service/keys/key_supervisor.hpp"
 #include "runtime/service/keys/key_watches.hpp"
 #include "runtime/service/keys/life_steps.hpp"
+#include "runtime/service/keys/remembered_requests.hpp"
 #include "runtime/shared/log_limit.hpp"
 
 namespace troupe::detail {
@@ -18,7 +19,7 @@ namespace troupe::detail {
 /// The keys of one service in the memory of one node (docs/decisions/0083-the-key-is-the-light-actor.md). It owns the parts
 /// that a message passes, and wakes them when something is due.
 ///
-///   handle -> key_cell -> key_turns -> loop -> lane -> handler
+///   handle -> entity_cell -> key_turns -> loop -> lane -> handler
 ///                                    +-> key_permits -> router -> worker -> handler
 ///
 /// Thread-safe. Its parts have locks because senders cannot wait for a message. No code of the program runs under them.
@@ -52,7 +53,7 @@ class local_keys final : public client_home,
     return setup().saves() ? nullptr : supervisor_.spawn(order);
   }
   /// Calls `visit` under the lock of each key that exists. It holds no lock for longer than a few hundred keys take.
-  void inspect(const std::function<void(const key_cell&)>& visit) const;
+  void inspect(const std::function<void(const entity_cell&)>& visit) const;
 
   /// Whether the router must see each message before a worker begins it. So it is with interceptors, limits, a fallback,
   /// hedges or several versions, while the breaker is not closed, a worker is suspected or calls queue up, while faults act on
@@ -77,6 +78,10 @@ class local_keys final : public client_home,
   void expect(time_point request_deadline) {
     ring_by(request_deadline);
     if (watchdog_) watchdog_->expect(request_deadline);
+  }
+  /// For a lane that has left a turn with `has_unrecorded`.
+  void expect_review() {
+    if (!is_review_planned_.load(std::memory_order_relaxed)) plan_review();
   }
   /// Does what is due, and returns when to call it again.
   time_point tick();
@@ -113,7 +118,7 @@ class local_keys final : public client_home,
     return is_restricted_.load(std::memory_order_relaxed);
   }
   /// Whether the key runs on this node. Needs the lock of the cell.
-  [[nodiscard]] bool admits(key_cell& cell) const {
+  [[nodiscard]] bool admits(entity_cell& cell) const {
     return !setup().cluster || cell.is_stored() || gate_.admits(cell);
   }
   [[nodiscard]] std::size_t thread() const noexcept { return pool_thread_index(system_); }
@@ -133,6 +138,7 @@ class local_keys final : public client_home,
   [[nodiscard]] key_supervisor& supervisor() noexcept { return supervisor_; }
   [[nodiscard]] const key_supervisor& supervisor() const noexcept { return supervisor_; }
   [[nodiscard]] key_watches& watches() noexcept { return watches_; }
+  [[nodiscard]] remembered_requests& remembered() noexcept { return remembered_; }
   [[nodiscard]] life_steps& steps() noexcept { return steps_; }
 
  private:
@@ -141,6 +147,8 @@ class local_keys final : public client_home,
   [[nodiscard]] bool router_needs_messages() const;
   void wake_alarm(time_point due);
   [[nodiscard]] bool lower_next_tick(time_point due) noexcept;
+  void plan_review();
+  void review_turns(time_point time);
   void drop_ready_keys();
   void end_paused(const std::vector<key_request*>& paused);
   void route_waiting_calls(time_point now);
@@ -157,6 +165,8 @@ class local_keys final : public client_home,
   std::atomic<std::uint8_t> obstacles_;
   std::atomic<bool> is_restricted_;
   std::atomic<bool> has_waiting_calls_ = false;  // The alarm will look at them.
+  std::atomic<bool> is_review_planned_ = false;  // It counts in `activity`.
+  std::atomic<time_point> next_review_ = time_point{};
   std::atomic<time_point> next_tick_ = time_point::max();
   std::once_flag closing_;
   error closure_;  // is written once, before `closed` is set
@@ -171,6 +181,7 @@ class local_keys final : public client_home,
   key_permits permits_;
   key_supervisor supervisor_{*this, setup()};
   key_watches watches_{*this, threads_, setup().max_messages()};
+  remembered_requests remembered_{setup().options.max_remembered_bytes};
   life_steps steps_{*this, deps_.worker_paths.size()};
   std::vector<std::shared_ptr<lane>> lanes_ =
       decltype(lanes_)(deps_.loops->width());  // see `lane_at`

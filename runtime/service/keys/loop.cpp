@@ -42,7 +42,7 @@ void loop::dedicate(lane& only) {
   entered_.push_back({.own = &only, .keys = nullptr});
 }
 
-[[gnu::noinline]] bool loop::add_child(key_cell& cell) noexcept {
+[[gnu::noinline]] bool loop::add_child(entity_cell& cell) noexcept {
   const std::scoped_lock hold(child_lock_);
   has_tree_ = children_.size() < max_children;
   if (has_tree_) children_.push_back(&cell);
@@ -50,10 +50,10 @@ void loop::dedicate(lane& only) {
   return has_tree_;
 }
 
-[[gnu::noinline]] key_cell* loop::pop_child() {
+[[gnu::noinline]] entity_cell* loop::pop_child() {
   const std::scoped_lock hold(child_lock_);
   if (children_.empty()) return nullptr;
-  key_cell* const child = children_.back();
+  entity_cell* const child = children_.back();
   children_.pop_back();
   child_count_.store(children_.size(), std::memory_order_relaxed);
   return child;
@@ -61,7 +61,7 @@ void loop::dedicate(lane& only) {
 
 inline ready_item loop::pop_own() {
   if (child_count_.load(std::memory_order_relaxed) > 0) [[unlikely]] {
-    if (key_cell* const child = pop_child()) return ready_item({child, ready_queue::sends});
+    if (entity_cell* const child = pop_child()) return ready_item({child, ready_queue::sends});
   }
   return is_alone_ ? ring_.pop_alone() : ring_.pop();
 }
@@ -162,7 +162,7 @@ void loop::begin_period() {
   if (runs_hot_) {
     // They wait behind the others from now on, so that no line of children starves those.
     for (std::size_t count = child_count_.load(std::memory_order_relaxed); count > 0; --count) {
-      if (key_cell* const child = pop_child())
+      if (entity_cell* const child = pop_child())
         keep_or_return(ready_item({child, ready_queue::sends}));
     }
     if (!is_alone_ && !is_first_period_) balance();

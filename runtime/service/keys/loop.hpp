@@ -62,7 +62,7 @@ class alignas(2 * cache_line_bytes) loop : public interface {
   void add_in_room(ready_key key) noexcept { ring_.push_in_room(ready_item(key)); }
   /// For the first send to an entity that a handler has just made. The newest child runs first, and so does what it sets
   /// off until the next tick. So a tree of entities stays small and in the cache.
-  [[nodiscard]] bool add_child(key_cell& cell) noexcept;
+  [[nodiscard]] bool add_child(entity_cell& cell) noexcept;
   [[nodiscard]] std::size_t backlog() const noexcept {
     return ring_.size() + child_count_.load(std::memory_order_relaxed);
   }
@@ -122,7 +122,7 @@ class alignas(2 * cache_line_bytes) loop : public interface {
   void balance();
   [[nodiscard]] ready_item next_with_shared();
   [[nodiscard]] ready_item pop_own();
-  [[nodiscard]] key_cell* pop_child();
+  [[nodiscard]] entity_cell* pop_child();
   /// Returns the next item if the lane has taken that already.
   [[nodiscard]] ready_item run_item(ready_item item);
   /// Returns null if the class has no lane here. It then has the item again.
@@ -153,7 +153,7 @@ class alignas(2 * cache_line_bytes) loop : public interface {
   std::atomic<std::uint64_t> runs_ = 0;  // It is odd during `run`.
   std::atomic<std::size_t> child_count_ = 0;
   spin_lock child_lock_;  // No other lock is taken under it.
-  std::vector<key_cell*> children_;
+  std::vector<entity_cell*> children_;
 
   // They are written under the lock of the group. The atomics may be read without it.
   std::atomic<time_point> tick_time_ = time_point{};

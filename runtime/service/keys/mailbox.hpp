@@ -13,6 +13,8 @@ namespace troupe::detail {
 enum class message_kind : std::uint8_t {
   send,
   notice,   // a send that begins no key
+  quick_call,  // It waits like a send.
+  start,    // It only runs the start hook, and its content is the `actor_start`.
   timer,    // It gets its content when its turn begins.
   command,  // The cluster changes the key; see `key_command`.
   outside_call,
@@ -43,6 +45,7 @@ struct alignas(std::max_align_t) key_message {
   std::uint8_t offset_in_burst = 0;  // see `burst_memory`
   // Only for prefetching: where a later message of its mailbox was put, in units of the alignment from this one.
   std::int32_t distance_to_later = 0;
+  std::uint32_t kilobytes = 0;  // of a large send, which is never plain; see `held_bytes`
 };
 
 struct mailbox_call : key_message {
@@ -83,6 +86,7 @@ class mailbox {
   }
   /// The number of messages that were pushed as waiting ones.
   [[nodiscard]] std::size_t waiting() const noexcept { return waiting_; }
+  [[nodiscard]] std::size_t waiting_kilobytes() const noexcept { return kilobytes_; }
   /// Null if none of these is a call.
   [[nodiscard]] waiting_calls* calls() const noexcept { return calls_.get(); }
 
@@ -91,6 +95,7 @@ class mailbox {
     message.is_waiting = is_waiting;
     if (is_waiting && message.is_call()) add_call(static_cast<mailbox_call&>(message));
     waiting_ += is_waiting ? 1 : 0;
+    kilobytes_ += is_waiting ? message.kilobytes : 0;
     messages_.push(message);
   }
   /// The same for an empty mailbox.
@@ -103,6 +108,13 @@ class mailbox {
     for (std::size_t step = 0; step < prefetch_distance; ++step) earlier = earlier->previous;
     earlier->distance_to_later =
         static_cast<std::int32_t>((address_of(message) - address_of(*earlier)) / unit);
+  }
+  /// The call takes the place of the message.
+  void replace(key_message& message, mailbox_call& call) {
+    call.is_waiting = message.is_waiting;
+    if (call.is_waiting) add_call(call);
+    messages_.insert_after(message, call);
+    messages_.remove(message);
   }
   /// The last message overtakes all behind this one.
   void move_last_behind(key_message& earlier) noexcept {
@@ -123,10 +135,11 @@ class mailbox {
     messages_.remove(message);
     if (!message.is_waiting) return;
     --waiting_;
+    kilobytes_ -= message.kilobytes;
     if (message.is_call()) remove_call(static_cast<mailbox_call&>(message));
   }
 
-  /// The same for the first message, if that is no call.
+  /// The same for the first message, if that is no call and not large.
   [[nodiscard]] key_message& pop_send() noexcept {
     key_message& message = messages_.pop();
     if (!message.is_waiting) return message;
@@ -153,7 +166,8 @@ class mailbox {
 
   linked_list<key_message, &key_message::next, &key_message::previous> messages_;
   std::unique_ptr<waiting_calls> calls_;
-  std::size_t waiting_ = 0;
+  std::uint32_t waiting_ = 0;
+  std::uint32_t kilobytes_ = 0;
 };
 
 }  // namespace troupe::detail

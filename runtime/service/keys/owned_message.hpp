@@ -2,8 +2,10 @@
 
 #include <new>
 
+#include "messages/large_message.hpp"
 #include "runtime/service/keys/burst_memory.hpp"
 #include "runtime/service/keys/key_request.hpp"
+#include "runtime/service/keys/quick_call.hpp"
 
 // A message that is no call is one allocation: its `key_message`, and then its content. A call owns itself.
 
@@ -14,7 +16,8 @@ inline constexpr value_operations shared_content{
     .bytes = sizeof(any_value),
     .move = operations_of<any_value>.move,
     .destroy = operations_of<any_value>.destroy,
-    .share = [](void* from) { return std::move(*static_cast<any_value*>(from)); }};
+    .share = [](void* from) { return std::move(*static_cast<any_value*>(from)); },
+    .size = [](const void* value) { return marked_size(*static_cast<const any_value*>(value)); }};
 
 [[nodiscard]] inline void* storage_of(key_message& message) noexcept { return &message + 1; }
 
@@ -25,6 +28,8 @@ inline constexpr value_operations shared_content{
 /// The request that a handler gets.
 [[nodiscard]] inline const void* content_of(key_message& message) noexcept {
   if (message.is_call()) return call_of(message).request.get();
+  if (message.kind == message_kind::quick_call)
+    return static_cast<quick_call&>(message).request.get();
   void* const storage = storage_of(message);
   return message.operations == &shared_content ? static_cast<any_value*>(storage)->get() : storage;
 }
@@ -40,7 +45,7 @@ inline void delete_plain_message(key_message& message) noexcept {
 /// It leaves a call alone, which must still exist.
 struct message_deleter {
   void operator()(key_message* message) const noexcept {
-    if (message->is_call()) return;
+    if (message->is_call() || message->kind == message_kind::quick_call) return;
     message->attributes.reset();
     delete_plain_message(*message);
   }
@@ -58,6 +63,10 @@ using owned_message = std::unique_ptr<key_message, message_deleter>;
   message->offset_in_burst = place.offset;
   message->operations = &operations;
   operations.move(content, storage_of(*message));
+  if (operations.size != nullptr) {
+    const std::size_t bytes = operations.size(storage_of(*message));
+    message->kilobytes = static_cast<std::uint32_t>(std::min<std::size_t>(bytes / 1024, 1U << 28U));
+  }
   return owned_message(message);
 }
 

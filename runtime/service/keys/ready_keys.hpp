@@ -6,7 +6,7 @@
 
 namespace troupe::detail {
 
-struct key_cell;
+class entity_cell;
 
 /// Calls have a queue of their own, so that a burst of sends does not delay them.
 enum class ready_queue : std::uint8_t { sends, calls };
@@ -16,7 +16,7 @@ enum class ready_queue : std::uint8_t { sends, calls };
 }
 
 struct ready_key {
-  key_cell* cell = nullptr;  // null: there was none
+  entity_cell* cell = nullptr;  // null: there was none
   ready_queue queue = ready_queue::sends;
 };
 
@@ -27,7 +27,7 @@ class ready_keys {
   [[nodiscard]] std::size_t calls() const noexcept {
     return calls_.load(std::memory_order_relaxed);
   }
-  [[nodiscard]] const std::deque<key_cell*>& keys_with_calls() const noexcept {
+  [[nodiscard]] const std::deque<entity_cell*>& keys_with_calls() const noexcept {
     return with_calls_;
   }
 
@@ -43,10 +43,10 @@ class ready_keys {
     return pop(ready_queue::sends);
   }
   [[nodiscard]] ready_key pop(ready_queue queue) {
-    std::deque<key_cell*>& keys = queue == ready_queue::sends ? with_sends_ : with_calls_;
+    std::deque<entity_cell*>& keys = queue == ready_queue::sends ? with_sends_ : with_calls_;
     if (keys.empty()) [[unlikely]]
       return {};
-    key_cell* const cell = keys.front();
+    entity_cell* const cell = keys.front();
     keys.pop_front();
     count(queue, -1);
     return {cell, queue};
@@ -62,8 +62,8 @@ class ready_keys {
   std::atomic<std::size_t> size_ = 0;
   std::atomic<std::size_t> calls_ = 0;
   std::uint32_t turns_ = 0;
-  std::deque<key_cell*> with_sends_;
-  std::deque<key_cell*> with_calls_;
+  std::deque<entity_cell*> with_sends_;
+  std::deque<entity_cell*> with_calls_;
 };
 
 }  // namespace troupe::detail

@@ -28,7 +28,7 @@ class ready_item {
     return *reinterpret_cast<lane_turn*>(bits_ ^ turn_mark);
   }
   [[nodiscard]] ready_key key() const noexcept {
-    return {.cell = reinterpret_cast<key_cell*>(bits_ & ~queue_mark),
+    return {.cell = reinterpret_cast<entity_cell*>(bits_ & ~queue_mark),
             .queue = static_cast<ready_queue>(bits_ & queue_mark)};
   }
   // NOLINTEND(performance-no-int-to-ptr)

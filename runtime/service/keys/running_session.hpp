@@ -15,19 +15,6 @@ namespace troupe::detail {
   return static_cast<const keyed_request&>(*envelope);
 }
 
-/// The deleter of the worker of a key with `save`.
-struct worker_owner {
-  std::shared_ptr<any_keyed_worker> worker;
-  std::shared_ptr<key_origin> origin;
-  // What it saved before its first request, if that lacks a field of the key's bytes, and until a request changes it.
-  std::unique_ptr<const std::string> first_state = {};
-  bool has_saved = false;
-
-  void operator()(any_keyed_worker* /*address*/) {
-    run_off_links([ending = std::move(worker)] {});
-  }
-};
-
 struct running_session : awaiting_session {
   explicit running_session(const key_runner_setup& setup) noexcept {
     encode = setup.encode;

@@ -5,15 +5,16 @@
 namespace troupe::detail {
 
 // It does not count among the keys that are alive, since the store has it too.
-bool begin_stored_key(key_cell& cell, std::shared_ptr<key_committer> committer) {
+bool begin_stored_key(entity_cell& cell, std::shared_ptr<key_committer> committer) {
   if (cell.is_alive || cell.keys().closure()) return false;
   cell.more().committer = std::move(committer);
+  cell.extras->next_start = start_reason::loaded;
   cell.is_alive = true;
   cell.used = cell.keys().now();
   return true;
 }
 
-bool ring_stored_key(const std::shared_ptr<key_cell>& cell, const key_committer& committer) {
+bool ring_stored_key(const std::shared_ptr<entity_cell>& cell, const key_committer& committer) {
   bool is_own = false;
   change_off_links(cell, [&](key_effects& effects) {
     is_own = is_stored_by(*cell, &committer);
@@ -25,7 +26,7 @@ bool ring_stored_key(const std::shared_ptr<key_cell>& cell, const key_committer&
 }
 
 // While it is committing, `used` is the start of its turn.
-void release_stored_key(const std::shared_ptr<key_cell>& cell, const key_committer& committer) {
+void release_stored_key(const std::shared_ptr<entity_cell>& cell, const key_committer& committer) {
   const time_point now = cell->keys().now();
   change_off_links(cell, [&](key_effects& effects) {
     if (!is_stored_by(*cell, &committer) || cell->phase != key_phase::committing) return;
@@ -34,7 +35,7 @@ void release_stored_key(const std::shared_ptr<key_cell>& cell, const key_committ
   });
 }
 
-void clear_stored_key(const std::shared_ptr<key_cell>& cell, const key_committer& committer) {
+void clear_stored_key(const std::shared_ptr<entity_cell>& cell, const key_committer& committer) {
   change_off_links(cell, [&](key_effects& effects) {
     if (is_stored_by(*cell, &committer)) cell->keys().turns().clear(*cell, cleared_key(), effects);
   });

@@ -60,6 +60,20 @@ void turn_registry::ring(time_point now) {
   for (std::shared_ptr<lane_turn>& each : due) lane_turn::post_timers(std::move(each));
 }
 
+bool turn_registry::review(time_point time) {
+  turn_list slow;
+  bool has_others = false;
+  std::unique_lock hold(lock_);
+  for (const registered_turn* each = all_.first(); each != nullptr; each = each->next) {
+    const time_point since = each->owner->unrecorded_since();
+    if (since < time) add_if_alive(slow, *each);
+    has_others |= since >= time && since != time_point::max();
+  }
+  hold.unlock();
+  for (std::shared_ptr<lane_turn>& each : slow) lane_turn::post_review(std::move(each));
+  return has_others;
+}
+
 time_point turn_registry::next_due() {
   const std::scoped_lock hold(lock_);
   return schedule_.next_due();

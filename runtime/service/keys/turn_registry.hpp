@@ -23,7 +23,7 @@ struct registered_turn : scheduled_item {
 /// Knows each `lane_turn` of one class, so that all can be ended, and when their next timers are due. A turn that is used
 /// again stays listed, so no message pays for that.
 ///
-/// Thread-safe. No other lock is taken under its own.
+/// Thread-safe. Only the lock of a turn is taken under its own.
 class turn_registry {
  public:
   /// Returns false if the registry is closed. `remove` must follow in any case.
@@ -38,6 +38,8 @@ class turn_registry {
   /// Lets those turns run their timers that have a due one.
   void ring(time_point now);
   [[nodiscard]] time_point next_due();
+  /// Has those turns make records that have lacked one since before `time`. Returns whether others still lack one.
+  [[nodiscard]] bool review(time_point time);
 
  private:
   spin_lock lock_;

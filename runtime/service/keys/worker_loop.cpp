@@ -4,14 +4,25 @@
 #include <atomic>
 #include <chrono>
 #include <cstddef>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "runtime/service/keys/lane.hpp"
 
 namespace troupe::detail {
 namespace {
+
+// The program may keep a context for ever. There is one entry for each name that a service of this process has had.
+shared_attributes lasting_copy(const call_attributes& of_service) {
+  static std::mutex lock;
+  static auto& by_caller = *new std::map<std::string, call_attributes>();
+  const std::scoped_lock hold(lock);
+  return {shared_attributes(), &by_caller.try_emplace(of_service.caller, of_service).first->second};
+}
 
 /// A worker whose entities run on the loops of the pool. It runs their hooks, and the messages that need a permit.
 class attached_worker : public worker_lane {
@@ -28,6 +39,7 @@ class attached_worker : public worker_lane {
                                                       .queue = runner.shared_queue(),
                                                       .scope = runner.shared_scope(),
                                                       .screen = runner.screen().quarantine(),
+                                                      .as_caller = lasting_copy(*runner.shared_scope()->as_caller),
                                                       .site = runner.site(),
                                                       .seed = runner.shared_scope()->random()});
     open_loop();

@@ -119,12 +119,10 @@ struct screened_run {
   return run.screen.handle(run.worker, job, context, run.now, later);
 }
 
-[[gnu::noinline]] void run_behind_gate(worker_screen& screen, const isolating_worker& worker,
+[[gnu::noinline]] void run_with_output(worker_screen& screen, const isolating_worker& worker,
                                        std::uint64_t key, const std::function<void()>& work) {
-  const unconfirmed_state* const found = worker.unconfirmed(key);
-  if (found == nullptr) return screen.run(key, work);
-  const unconfirmed_state seen = *found;  // The work may end its request.
-  const unconfirmed_scope gated(&seen);
+  const std::shared_ptr<turn_output> output = worker.output_of(key);
+  const output_scope holding(output.get());
   screen.run(key, work);
 }
 
@@ -358,7 +356,7 @@ void handler_runner::run_later_work(std::uint64_t key, const std::function<void(
     const running_handler running(
         *this, now, std::max(responses_.open().deadline_of(key).value_or(now), now + timer_time_));
     if (isolating_ != nullptr) [[unlikely]]
-      return run_behind_gate(screen_, *isolating_, key, work);
+      return run_with_output(screen_, *isolating_, key, work);
     screen_.run(key, work);
   } catch (...) {
     fail(key, {}, key != 0);

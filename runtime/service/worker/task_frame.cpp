@@ -98,12 +98,6 @@ class callback_response final : public late_response {
 
 }  // namespace
 
-void* task_frame::operator new(std::size_t bytes) { return blocks_of_thread.take(bytes); }
-
-void task_frame::operator delete(void* memory, std::size_t bytes) noexcept {
-  blocks_of_thread.put(memory, bytes);
-}
-
 [[gnu::noinline]] void task_frame::derive_context() {
   const call_context& inherited = *context_;
   const time_point end = deadline_after(inherited.now(), max_time.value_or(duration::max()));
@@ -114,19 +108,17 @@ void task_frame::operator delete(void* memory, std::size_t bytes) noexcept {
   context_ = own_context_.get();
 }
 
-// A call applies `max_time` itself.
 bool task_frame::start(const call_context& inherited, continuation on_end) {
   context_ = &inherited;
   on_end_ = on_end;
-  if (max_time && (call == nullptr || is_shielded)) derive_context();
-  if (call == nullptr) {
+  if (max_time && (steps == nullptr || is_shielded)) derive_context();
+  if (steps == nullptr) {
     call_ = inherited.as_running();
     run();
     return handle.done();
   }
   try {
-    call->begin(*this);
-    return false;
+    return steps->start(*this);
   } catch (...) {
     unhandled_exception();
     return true;
@@ -146,12 +138,12 @@ inline void task_frame::run() {
 }
 
 void task_frame::resume() {
-  if (call == nullptr) {
+  if (steps == nullptr) {
     run();
     if (!handle.done()) return;
   } else {
     try {
-      call->finish(*this);
+      steps->finish(*this);
     } catch (...) {
       unhandled_exception();
     }
@@ -162,10 +154,6 @@ void task_frame::resume() {
 void task_frame::interrupt(error reason) {
   interruption = std::make_unique<const error>(std::move(reason));
   on_end_.call(on_end_.owner, *this);
-}
-
-void task_frame::destroy() noexcept {
-  call == nullptr ? std::coroutine_handle<>(handle).destroy() : call->destroy(*this);
 }
 
 void suspension::state::resume(void* wait) {
@@ -204,8 +192,20 @@ void awaited_reply::begin(task_frame& frame) {
 
 bool task_join::begin(task_frame& parent) {
   parent_ = &parent;
-  const call_context& inherited = parent.context();
-  for (runner& each : children_) {
+  if (turn_output* const output = turn_output::of_thread) output->release_for_wait();
+  return children_.empty() || begin_next();
+}
+
+// A race has no window, since any of its tasks may be the one that wins.
+bool task_join::begin_next() {
+  constexpr std::size_t max_open_calls = 5000;  // half of the usual `waiting_limit`
+  const call_context& inherited = parent_->context();
+  const auto on_end = [](void* owner, task_frame& ended) {
+    task_join& join = *static_cast<task_join*>(owner);
+    if (join.count_end(ended) || join.begin_next()) join.parent_->resume();
+  };
+  while (begun_ < children_.size() && (open_calls_ < max_open_calls || wins_ != nullptr)) {
+    runner& each = children_[begun_++];
     if (wins_ != nullptr) {
       each.cancellation = {};
       const auto own = std::make_shared<const call_attributes>(
@@ -213,19 +213,17 @@ bool task_join::begin(task_frame& parent) {
       each.context = derived_context(inherited, inherited.deadline(),
                                      merged(own, inherited.nested_attributes()));
     }
-    task_frame* const frame = each.frame.get();
-    const auto on_end = [](void* owner, task_frame& ended) {
-      task_join& join = *static_cast<task_join*>(owner);
-      if (join.count_end(ended)) join.parent_->resume();
-    };
-    if (frame->start(each.context ? *each.context : inherited, {on_end, this}) && count_end(*frame))
+    task_frame& frame = *each.frame;
+    open_calls_ += frame.steps != nullptr ? 1 : 0;
+    if (frame.start(each.context ? *each.context : inherited, {on_end, this}) && count_end(frame))
       return true;
   }
-  return children_.empty();
+  return false;
 }
 
 bool task_join::count_end(task_frame& ended) {
   last_ = &ended;
+  open_calls_ -= ended.steps != nullptr ? 1 : 0;
   return ++ended_ == children_.size() || ended.thrown || (wins_ != nullptr && wins_(ended));
 }
 

@@ -7,6 +7,7 @@
 
 namespace troupe::detail {
 
+class lane_turn;
 class own_service;
 class service_host;
 
@@ -21,6 +22,7 @@ class task_scope : public worker_scope {
   bool has_failed_task = false;    // The exception that is on its way has ended a coroutine.
   bool has_local_keys = false;     // Its service has entities that stay on this node.
   std::uint8_t awaited_sends = 0;  // see `post_task`
+  lane_turn* own_turn = nullptr;   // if it is the scope of one
   std::shared_ptr<const own_service> self;
   // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
   static inline constinit thread_local task_scope* of_thread = nullptr;  // whose handler it runs

@@ -40,6 +40,16 @@ worker_timers call_context::timers() const {
   return worker_timers(scope_);
 }
 
+wall_time_point detail::worker_scope::wall_time() { return {}; }  // TODO
+
+wall_time_point call_context::wall_time() const { return scope_->wall_time(); }
+
+// `time_point::max()` and `min()` must not overflow.
+time_limit key_context::time_until(wall_time_point due) const {
+  const wall_time_point now = session_->scope->wall_time();
+  return std::clamp(due, now, now + time_limit::century) - now;
+}
+
 key_context::key_context(const call_context& context)
     : session_(std::static_pointer_cast<detail::key_session>(context.key())) {
   if (!session_) throw std::logic_error("this_key is for the workers of `add_keyed`");

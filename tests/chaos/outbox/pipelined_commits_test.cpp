@@ -11,7 +11,8 @@ namespace {
 using namespace std::chrono_literals;
 using texts = std::vector<std::string>;
 
-/// Appends each request to its state, after the script has accepted it. An empty request only reads.
+/// Appends each request to its state, after the script has accepted it. An empty request only
+/// reads, and so does "r", for which the script may release the key.
 struct acting_key : diary {
   using script = std::function<task<success>(const note&, call_context&)>;
   const script* act = nullptr;
@@ -20,7 +21,7 @@ struct acting_key : diary {
     if (request.text.empty()) co_return state;
     if (const result<success> outcome = co_await (*act)(request, context); !outcome)
       co_return outcome.error();
-    co_return diary::operator()(request);
+    co_return request.text == "r" ? state : diary::operator()(request);
   }
 };
 
@@ -376,7 +377,7 @@ TEST_P(commits_of_keys, a_request_that_has_released_its_key_does_not_keep_it_in_
   wait(1s);
   EXPECT_EQ(ask("keys", "b", "1"), "1");
   wait(5s);
-  EXPECT_EQ(responses_, texts{"1r"});
+  EXPECT_EQ(responses_, texts{"1"});
 }
 
 /// It sends as many notes as a number says, with a timer so that they may fill its backlog. A text only reads.

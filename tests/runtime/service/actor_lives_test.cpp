@@ -114,7 +114,8 @@ struct saved_number {
 struct saving {
   using requests = one_of<script, read>;
 
-  void operator()(const actor_start& /*start*/, call_context& /*context*/) {
+  task<void> operator()(const actor_start& start, call_context& /*context*/) {
+    if (start.reason != start_reason::created) co_return;
     events->add("starts");
     state.value = 7;
   }
@@ -356,6 +357,7 @@ TEST_F(an_actor, is_stopped_ahead_of_its_mailbox_and_also_in_its_pause) {
   EXPECT_FALSE(actor.stop());
   EXPECT_EQ(state_of(actor), "the actor has ended (stopped)");
   EXPECT_EQ(lost("unavailable", "hooked"), 1);
+  settle();
   const auto pausing = spawn(hooked_, "b");
   run(pausing, crash());
   pausing.stop();

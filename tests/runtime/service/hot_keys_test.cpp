@@ -149,10 +149,13 @@ class hot_keys : public testing::Test {
     using worker = runner<Saves>;
     options.breaker.enabled = false;
     const auto key = node_.add_keyed<worker>("keys", {.service = options}).for_key("a");
-    key.send(typename worker::step{steps - 1, [this, action](long left, call_context& context) {
-                                     if (left == 0) has_ended_.count_down();
-                                     return action(left, context);
-                                   }});
+    for (long left = steps - 1; left >= 0; --left) {
+      const auto act = [this, &action, left](long /*own_steps*/, call_context& context) {
+        if (left == 0) has_ended_.count_down();
+        return action(left, context);
+      };
+      EXPECT_FALSE(key.send_when_ready(typename worker::step{0, act}, 1min));
+    }
     has_ended_.wait();
     return count_in(key.call(typename worker::read{}, 1min));
   }

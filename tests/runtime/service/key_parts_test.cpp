@@ -81,8 +81,8 @@ TEST_F(a_mailbox, counts_only_waiting_messages_and_forgets_its_callers_with_the_
   EXPECT_EQ(box_.calls(), nullptr);
 }
 
-TEST_F(a_mailbox, may_have_half_of_the_sends_of_its_service_and_a_quarter_if_the_sender_waits) {
-  mailbox_bounds bounds(1, 8, 8);
+TEST_F(a_mailbox, may_have_as_many_sends_as_are_free_and_a_quarter_of_all_if_the_sender_waits) {
+  mailbox_bounds bounds(1, {.messages = 8, .outside_calls = 8});
   const auto fill = [&](mailbox& box, message_kind kind, bool sender_waits) {
     while (bounds.has_room(box, kind, sender_waits))
       bounds.push(box, sends_.emplace_back(kind, log_context{}, nullptr), 0);
@@ -92,12 +92,12 @@ TEST_F(a_mailbox, may_have_half_of_the_sends_of_its_service_and_a_quarter_if_the
   mailbox third;
   EXPECT_EQ(fill(box_, message_kind::send, true), 2U);
   EXPECT_EQ(fill(box_, message_kind::send, false), 4U);
-  EXPECT_EQ(fill(second, message_kind::send, false), 4U);
-  EXPECT_EQ(fill(third, message_kind::send, false), 0U);
-  EXPECT_EQ(fill(third, message_kind::notice, false), 8U);
+  EXPECT_EQ(fill(second, message_kind::send, false), 2U);
+  EXPECT_EQ(fill(third, message_kind::send, false), 1U);
+  EXPECT_EQ(fill(third, message_kind::notice, false), 5U);
   EXPECT_TRUE(bounds.has_room_for_outside(third, make_call()));
   bounds.remove(box_, *box_.first(), 0);
-  EXPECT_EQ(bounds.waiting(), 15U);
+  EXPECT_EQ(bounds.waiting(), 10U);
 }
 
 using the_shedding_rule = a_mailbox;
@@ -216,7 +216,7 @@ TEST(a_split_count, is_exact_at_its_limit_whichever_threads_have_changed_it) {
 class the_ready_keys : public testing::Test {
  protected:
   // The queues only keep the addresses.
-  key_cell* cell(std::size_t index) { return reinterpret_cast<key_cell*>(&places_.at(index)); }
+  entity_cell* cell(std::size_t index) { return reinterpret_cast<entity_cell*>(&places_.at(index)); }
 
   std::array<std::max_align_t, 4> places_{};
   ready_keys keys_;

@@ -25,7 +25,7 @@ class a_ready_ring : public testing::Test {
   static constexpr std::size_t item_count = 20'000;
 
   ready_item item(std::size_t index, ready_queue queue = ready_queue::sends) {
-    return ready_item({.cell = reinterpret_cast<key_cell*>(&places_.at(index)), .queue = queue});
+    return ready_item({.cell = reinterpret_cast<entity_cell*>(&places_.at(index)), .queue = queue});
   }
   std::size_t index_of(ready_item taken) {
     return static_cast<std::size_t>(reinterpret_cast<std::uint64_t*>(taken.key().cell) -

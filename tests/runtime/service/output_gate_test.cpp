@@ -7,13 +7,19 @@ namespace {
 
 class an_output_gate : public testing::Test {
  protected:
-  /// A failed output appears as "!".
-  void pass(std::uint64_t version, char letter) {
-    gate_.pass(version, [this, letter](const error& problem) { left_ += problem ? '!' : letter; });
+  /// An effect that is lost appears as "!", and one that is undone as "-".
+  effect_list effect(char letter) {
+    effect_list effects;
+    effects.add([this, letter](const error* problem) {
+      const char failure = problem == &undone_request() ? '-' : '!';
+      left_ += problem != nullptr ? failure : letter;
+    });
+    return effects;
   }
+  void pass(std::uint64_t version, char letter) { gate_.pass(version, effect(letter)); }
 
-  output_gate gate_;
   std::string left_;
+  output_gate gate_;
 };
 
 TEST_F(an_output_gate, lets_out_exactly_the_confirmed_versions) {
@@ -32,11 +38,13 @@ TEST_F(an_output_gate, lets_out_exactly_the_confirmed_versions) {
 }
 
 TEST_F(an_output_gate, lets_no_confirmed_output_pass_one_that_has_yet_to_leave) {
-  gate_.pass(1, [this](const error& /*problem*/) {
+  effect_list first;
+  first.add([this](const error* /*problem*/) {
     pass(1, 'c');
     gate_.drain();
     left_ += 'a';
   });
+  gate_.pass(1, std::move(first));
   ASSERT_TRUE(gate_.confirm(1));
   EXPECT_TRUE(gate_.holds(1));
   pass(1, 'b');
@@ -56,11 +64,24 @@ TEST_F(an_output_gate, fails_only_what_is_unconfirmed_when_it_closes) {
   EXPECT_EQ(left_, "a!!d");
 }
 
-TEST_F(an_output_gate, is_full_with_250000_outputs) {
-  for (std::size_t count = 1; count < 250'000; ++count) pass(1, 'a');
-  EXPECT_FALSE(gate_.is_full());
-  pass(1, 'a');
-  EXPECT_TRUE(gate_.is_full());
+TEST_F(an_output_gate, keeps_the_order_of_requests_whichever_is_decided_first) {
+  const output_gate::ticket first = gate_.reserve(effect('a'));
+  const output_gate::ticket second = gate_.reserve(effect('b'));
+  pass(0, 'c');
+  EXPECT_EQ(gate_.size(), 3U);
+  EXPECT_FALSE(gate_.decide(second, true));
+  ASSERT_TRUE(gate_.decide(first, false));
+  gate_.drain();
+  EXPECT_EQ(left_, "-bc");
+  EXPECT_EQ(gate_.size(), 0U);
+}
+
+TEST_F(an_output_gate, counts_the_effects_of_an_open_commit_as_lost_when_it_closes) {
+  const output_gate::ticket open = gate_.reserve(effect('a'));
+  ASSERT_TRUE(gate_.close());
+  ASSERT_TRUE(gate_.decide(open, false));
+  gate_.drain();
+  EXPECT_EQ(left_, "!");
 }
 
 }  // namespace
