@@ -106,6 +106,11 @@ class local_actors : public interface {
                                              std::uint64_t new_life) = 0;
   /// This node was declared down.
   virtual void end_spawned() = 0;
+  /// See `open_messages::end_round` and `has_sends_before`.
+  [[nodiscard]] virtual std::uint64_t end_round_of_sends() { return 0; }
+  [[nodiscard]] virtual bool has_open_sends(const wire::Life::OpenSends& /*question*/) const {
+    return false;
+  }
 
   /// A watch counts for this node, and a notice to one of its actors is under way, for as long as the result exists.
   [[nodiscard]] virtual std::shared_ptr<void> count_watch() = 0;

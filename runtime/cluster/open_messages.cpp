@@ -2,6 +2,8 @@
 
 #include <troupe/support/mix.hpp>
 
+#include <algorithm>
+
 #include "actors/cluster/replies.hpp"
 #include "actors/cluster/service_directory.hpp"
 
@@ -44,12 +46,40 @@ result<open_messages::admitted_send> open_messages::add_send(std::uint64_t recei
                        "as many sends wait for the cluster as may: use send_when_ready",
                        std::chrono::milliseconds(100)});
   }
+  if (own.latest.round != round_) {
+    if (own.latest.count > 0) own.earlier.push_back(own.latest);
+    own.latest = {.round = round_};
+  }
+  ++own.latest.count;
   ++own.sends;
   own.bytes += bytes;
   bytes_ += bytes;
   ++sends_;
   ++total_;
   return admitted_send{own.group.lock(), own.posts};
+}
+
+std::uint64_t open_messages::end_round() {
+  const std::scoped_lock hold(lock_);
+  return sends_ == 0 ? 0 : ++round_;
+}
+
+bool open_messages::has_sends_before(std::uint64_t round, std::uint64_t receiver) const {
+  const std::scoped_lock hold(lock_);
+  const auto found = by_receiver_.find(receiver);
+  if (found == by_receiver_.end() || found->second.sends == 0) return false;
+  const amount& own = found->second;
+  return (own.earlier.empty() ? own.latest : own.earlier.front()).round < round;
+}
+
+void open_messages::amount::end_oldest(std::size_t count) {
+  while (count > 0 && !earlier.empty()) {
+    const std::size_t ended = std::min(count, earlier.front().count);
+    count -= ended;
+    earlier.front().count -= ended;
+    if (earlier.front().count == 0) earlier.pop_front();
+  }
+  latest.count -= count;
 }
 
 void open_messages::note_group(std::uint64_t receiver, const admitted_send& first,
@@ -69,6 +99,7 @@ void open_messages::remove(std::uint64_t receiver, std::size_t amount::* kind, s
   bytes_ -= bytes;
   total_ -= count;
   own.*kind -= count;
+  if (kind == &amount::sends) own.end_oldest(count);
   if (own.sends + own.marks == 0) by_receiver_.erase(receiver);
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <list>
 #include <mutex>
 #include <unordered_map>
 
@@ -42,18 +43,32 @@ class open_messages {
                                                detail::send_mode mode);
   void remove_sends(std::uint64_t receiver, std::size_t count, std::size_t bytes);
 
+  /// Parts the sends so far from later ones. Returns the number of the next round, or 0 if no send is open.
+  [[nodiscard]] std::uint64_t end_round();
+  /// Whether a send to this receiver from before that round is still open.
+  [[nodiscard]] bool has_sends_before(std::uint64_t round, std::uint64_t receiver) const;
+
   /// These two follow the moment at which the actor was given a new group, or a call.
   void note_group(std::uint64_t receiver, const admitted_send& first,
                   const std::shared_ptr<open_send_group>& group);
   void note_call(std::uint64_t receiver) { note_group(receiver, {}, nullptr); }
 
  private:
+  struct round_sends {
+    std::uint64_t round = 0;
+    std::size_t count = 0;
+  };
   struct amount {
+    /// The sends to one receiver end in their order.
+    void end_oldest(std::size_t count);
+
     std::size_t sends = 0;
     std::size_t marks = 0;
     std::size_t bytes = 0;
     std::uint64_t posts = 0;  // of groups and calls to the actor
     std::weak_ptr<open_send_group> group = {};
+    round_sends latest = {};
+    std::list<round_sends> earlier = {};  // the oldest first
   };
 
   void remove(std::uint64_t receiver, std::size_t amount::* kind, std::size_t count,
@@ -63,6 +78,7 @@ class open_messages {
   mutable std::mutex lock_;
   std::unordered_map<std::uint64_t, amount> by_receiver_;
   std::size_t bytes_ = 0;
+  std::uint64_t round_ = 0;
   std::atomic<std::size_t> sends_ = 0;
   std::atomic<std::size_t> total_ = 0;
 };

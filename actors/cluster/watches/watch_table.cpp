@@ -19,6 +19,7 @@ constexpr duration review_period = std::chrono::minutes(1);
 // The address of an actor may arrive before the record of its member.
 constexpr int intervals_for_offer = 15;
 
+// It equals `open_messages::receiver_hash`.
 std::uint64_t actor_hash(const std::string& service, const std::string& key) {
   return mix(stable_hash(service), stable_hash(key));
 }
@@ -124,7 +125,11 @@ void watch_table::tick() {
 
 void watch_table::retry(position watch) {
   if (std::exchange(watch->second.awaits_retry, true)) return;
-  const time_point due = parts_.context.now + parts_.context.interval / 2;
+  visit_after(watch, parts_.context.interval / 2);
+}
+
+void watch_table::visit_after(position watch, duration pause) {
+  const time_point due = parts_.context.now + pause;
   retries_.emplace(due, watch->first);
   due_ = std::min(due_, due);
 }
@@ -214,25 +219,30 @@ wire::Order& watch_table::order_for(position watch, wire::Order::Kind kind, cons
   return *draft->call.mutable_order();
 }
 
-// A new watch asks before it leaves. None leaves before an earlier cancellation, which would end it at its home.
+// A new watch asks before it leaves.
 void watch_table::visit(position watch, std::list<order_draft>& drafts) {
   held_watch& held = watch->second;
   wire::Watch& record = held.record;
   const provider* const home = other_home(held);
   if (home != nullptr) leaving_.insert(watch->first);
   if (held.is_asking) return retry(watch);
+  if (held.ended) return check_sends(watch, drafts);
   const bool is_new = record.watched().life() == 0 && !record.cancels();
-  if (home != nullptr && (!is_new || parts_.members.self().record.draining())) {
-    const auto& [watched, watcher, own] = watch->first;
-    if (own != 0 && watches_.contains({watched, watcher, 0})) return retry(watch);
-    if (record.journey() == 0) record.set_journey(parts_.context.random() | 1U);
-    *order_for(watch, wire::Order::ADOPT_WATCHES, *home, drafts).add_watches() = record;
-    return;
-  }
+  if (home != nullptr && (!is_new || parts_.members.self().record.draining()))
+    return pass_on(watch, *home, drafts);
   if (home == nullptr) leaving_.erase(watch->first);
   record.clear_journey();
   if (record.cancels() || has_lost_watcher(held)) return erase(watch);
   if (held.reviewed != round_) check(watch, drafts);
+}
+
+// No watch leaves before an earlier cancellation, which would end it at its home.
+void watch_table::pass_on(position watch, const provider& home, std::list<order_draft>& drafts) {
+  wire::Watch& record = watch->second.record;
+  const auto& [watched, watcher, own] = watch->first;
+  if (own != 0 && watches_.contains({watched, watcher, 0})) return retry(watch);
+  if (record.journey() == 0) record.set_journey(parts_.context.random() | 1U);
+  *order_for(watch, wire::Order::ADOPT_WATCHES, home, drafts).add_watches() = record;
 }
 
 // A new watch asks alone, so that it follows the sends of its node to the actor.
@@ -318,6 +328,7 @@ void watch_table::receive_lives(const std::vector<watch_id>& ids, std::uint64_t 
 void watch_table::receive_life(position watch, const wire::Life& found) {
   held_watch& held = watch->second;
   const time_point now = parts_.context.now;
+  if (held.ended) return receive_sends(watch, found.sends_have_ended());
   if (found.is_alive()) {
     held.missed.reset();
     held.record.mutable_watched()->set_life(found.life());
@@ -328,12 +339,42 @@ void watch_table::receive_life(position watch, const wire::Life& found) {
     held.reviewed = 0;
     return retry(watch);
   }
-  if (found.has_end())
-    return notify(watch, reason_in(found.end()), error_in(found.end().problem()));
-  if (held.record.watched().life() == 0) return notify(watch, end_reason::absent);
+  if (found.has_end()) return receive_end(watch, found, reason_in(found.end()));
+  if (held.record.watched().life() == 0) return receive_end(watch, found, end_reason::absent);
   if (!held.missed) held.missed = now;
   if (now - *held.missed < parts_.context.interval / 2) return retry(watch);
-  notify(watch, end_reason::node_gone);
+  receive_end(watch, found, end_reason::node_gone);
+}
+
+void watch_table::receive_end(position watch, const wire::Life& found, end_reason reason) {
+  error problem = error_in(found.end().problem());
+  if (!found.has_open_sends()) return notify(watch, reason, std::move(problem));
+  watch->second.ended = std::make_unique<known_end>(known_end{.reason = reason,
+                                                              .problem = std::move(problem),
+                                                              .sends = found.open_sends(),
+                                                              .since = parts_.context.now});
+  watch->second.ended->sends.set_receiver(std::get<1>(watch->first));
+  visit_after(watch, duration{0});
+}
+
+// The sends of a node that is gone are lost.
+void watch_table::check_sends(position watch, std::list<order_draft>& drafts) {
+  const wire::Life::OpenSends& sends = watch->second.ended->sends;
+  const service_placement* const placement = parts_.directory.find(watch->second.record.service());
+  if (placement == nullptr) return receive_sends(watch, true);
+  const auto sender = std::ranges::find_if(placement->providers, [&](const provider& each) {
+    return each.node->record.node_id() == sends.node_id() && can_be_watched(*each.offer);
+  });
+  if (sender == placement->providers.end()) return receive_sends(watch, true);
+  *order_for(watch, wire::Order::CHECK_LIVES, *sender, drafts).add_lives()->mutable_open_sends() =
+      sends;
+}
+
+// The pauses grow with the wait, so that the notice is late by no more than a part of it.
+void watch_table::receive_sends(position watch, bool have_ended) {
+  const known_end& end = *watch->second.ended;
+  if (have_ended) return notify(watch, end.reason, end.problem);
+  visit_after(watch, std::min((parts_.context.now - end.since) / 4, parts_.context.interval / 2));
 }
 
 void watch_table::end_adoption(const std::vector<watch_id>& ids, const wire::Reply& reply) {

@@ -33,6 +33,9 @@ inline constexpr std::size_t max_watches = 1U << 20U;  // of one node
 /// A watch first learns the `Life` of its actor, and then waits for the announcement of its end. Announcements may be lost,
 /// and a node that dies makes none. So after each change of the members or the links, and once a minute, a *review* asks the
 /// present owners about all lives. It also passes watches on to their new homes. It goes in slices, so that heartbeats pass.
+///
+/// A notice must not pass the last sends of its actor. If that actor's node had open sends at the end, the watch stays until
+/// the node has none of them left for this watcher, or is gone. So a slow receiver holds up only its own notices.
 class watch_table {
  public:
   watch_table(cluster_parts parts, incoming_calls& incoming, notice_queue::starter start)
@@ -57,12 +60,19 @@ class watch_table {
 
  private:
   using watch_id = std::tuple<std::uint64_t, std::uint64_t, std::uint64_t>;  // actor, watcher, own
+  struct known_end {
+    end_reason reason = end_reason::absent;
+    error problem;
+    wire::Life::OpenSends sends;
+    time_point since;
+  };
   struct held_watch : new_watch {
     time_point added;
     std::uint64_t reviewed = 0;  // in this round
     bool awaits_retry = false;
     bool is_asking = false;
     std::optional<time_point> missed = {};  // since when the owner has lacked it without a reason
+    std::unique_ptr<known_end> ended = {};  // while it waits for the last sends
   };
   using position = std::map<watch_id, held_watch>::iterator;
   struct order_draft {
@@ -80,6 +90,7 @@ class watch_table {
   /// Returns how many it has visited.
   std::size_t continue_pass(std::list<order_draft>& drafts);
   void visit(position watch, std::list<order_draft>& drafts);
+  void pass_on(position watch, const provider& home, std::list<order_draft>& drafts);
   void check(position watch, std::list<order_draft>& drafts);
   [[nodiscard]] static wire::Order& order_for(position watch, wire::Order::Kind kind,
                                               const provider& target,
@@ -88,9 +99,13 @@ class watch_table {
   void receive_lives(const std::vector<watch_id>& ids, std::uint64_t round,
                      const wire::Reply& reply);
   void receive_life(position watch, const wire::Life& found);
+  void receive_end(position watch, const wire::Life& found, end_reason reason);
+  void check_sends(position watch, std::list<order_draft>& drafts);
+  void receive_sends(position watch, bool have_ended);
   void end_adoption(const std::vector<watch_id>& ids, const wire::Reply& reply);
   void notify(position watch, end_reason reason, error problem = {});
   void retry(position watch);
+  void visit_after(position watch, duration pause);
   void erase(position watch);
   void send_all(std::list<order_draft>& drafts, const std::shared_ptr<void>& order_mark = {});
   void count_abandoned();

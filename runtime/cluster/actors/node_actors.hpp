@@ -21,6 +21,10 @@ class node_actors final : public local_actors {
   [[nodiscard]] wire::Life find_life(const std::string& service, const wire::Life& question,
                                      std::uint64_t new_life) override;
   void end_spawned() override;
+  [[nodiscard]] std::uint64_t end_round_of_sends() override { return hub_->messages.end_round(); }
+  [[nodiscard]] bool has_open_sends(const wire::Life::OpenSends& question) const override {
+    return hub_->messages.has_sends_before(question.round(), question.receiver());
+  }
   [[nodiscard]] std::shared_ptr<void> count_watch() override { return hub_->watches->add(); }
   [[nodiscard]] std::shared_ptr<void> count_notice() override { return notices_->add(); }
   [[nodiscard]] std::size_t watches() const override { return hub_->watches->value(); }
