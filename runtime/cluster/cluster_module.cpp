@@ -181,7 +181,7 @@ std::function<duration()> system_clock_of(
     return [host, simulated] {
       return simulated->host_time() + detail::simulated_store::epoch - host->now();
     };
-  if (host->parts().is_simulated) return [] { return detail::simulated_store::epoch; };
+  if (host->parts().is_simulated) return [epoch = host->parts().simulated_epoch] { return epoch; };
   return [host] {
     // The thread may be paused between two readings.
     for (;;) {
@@ -254,6 +254,9 @@ cluster_module::cluster_module(const module_context& node)
                                 .version = identity.version}}});
   if (!is_enabled_) return;
   *parts_.cluster = [view = hub_->view] { return *view->get(); };
+  *parts_.cluster_time = [clock = hub_->clock, host = hub_->host] {
+    return wall_time_point(host->now().time_since_epoch() + clock->get()->offset());
+  };
   monitor_ = std::make_shared<store_monitor>(hub_, node.parts.node_metrics,
                                              node.find<store::store_module>().node_id());
   *parts_.quarantine = hub_->quarantine;

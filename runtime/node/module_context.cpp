@@ -28,7 +28,7 @@ std::span<const module_declaration* const> module_context::declarations() const 
 std::chrono::system_clock::time_point module_context::wall_time() const {
   if (!parts.is_simulated) return std::chrono::system_clock::now();
   return std::chrono::system_clock::time_point(now().time_since_epoch() +
-                                               detail::simulated_store::epoch);
+                                               runtime->parts.simulated_epoch);
 }
 
 std::uint64_t module_context::seed() const {

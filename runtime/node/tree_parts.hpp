@@ -5,6 +5,8 @@
 #include <troupe/module/module_parts.hpp>
 #include <troupe/simulated_server.hpp>
 
+#include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -39,7 +41,10 @@ struct tree_parts : module_parts {
   std::shared_ptr<health_complaints> complaints = std::make_shared<health_complaints>();
   std::shared_ptr<watchdog> watch = {};  // null in a simulation
   simulated_server outside = {};         // of a simulation; the path of its requests is a whole URL
+  duration simulated_epoch{0};  // In a simulation, `now()` plus this is the time since 1970.
   // The constructors of the cluster and of the store set these.
+  using wall_clock_reader = std::function<std::chrono::system_clock::time_point()>;
+  std::shared_ptr<wall_clock_reader> cluster_time = std::make_shared<wall_clock_reader>();
   std::shared_ptr<std::function<cluster_view()>> cluster =
       std::make_shared<std::function<cluster_view()>>();
   using member_clients = std::function<std::shared_ptr<service_client>(

@@ -4,8 +4,12 @@
 #include <troupe/worker.hpp>
 
 #include <algorithm>
+#include <chrono>
 #include <stdexcept>
 #include <utility>
+
+#include "runtime/service/service_host.hpp"
+#include "runtime/service/worker/task_scope.hpp"
 
 namespace troupe {
 
@@ -40,7 +44,14 @@ worker_timers call_context::timers() const {
   return worker_timers(scope_);
 }
 
-wall_time_point detail::worker_scope::wall_time() { return {}; }  // TODO
+wall_time_point detail::worker_scope::wall_time() {
+  const task_scope* const on_node = as_task_scope();
+  if (on_node == nullptr) return std::chrono::system_clock::now();
+  const tree_parts& parts = on_node->host().parts();
+  if (*parts.cluster_time) return (*parts.cluster_time)();
+  return parts.is_simulated ? wall_time_point(now().time_since_epoch() + parts.simulated_epoch)
+                            : std::chrono::system_clock::now();
+}
 
 wall_time_point call_context::wall_time() const { return scope_->wall_time(); }
 
