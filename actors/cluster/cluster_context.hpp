@@ -174,8 +174,9 @@ struct store_request {
     erase_key,     // deletes state and timers, and writes the rest like `write_key`
     read_rows,     // returns those rows of a key that have the `names`
     read_fencing,  // returns the number of the latest claim of a key, or 0
-    // These two begin at the cursor `value`, and return the next one.
+    // These three begin at the cursor `value`, and return the next one.
     find_due_keys,  // with the prefix `lease` and work until `time_ms`; no cursor at the end
+    find_watches,   // of all keys; likewise
     sweep_keys,     // deletes what vacant keys have left; `names` are the services with stored keys
     build_indexes,  // that are missing, which may take long
     decide_split
@@ -212,7 +213,8 @@ struct store_response {
   std::uint64_t fencing = 0;
   std::optional<std::string> value = {};
   std::vector<due_key> due_keys = {};
-  key_rows rows = {};  // of a claimed key: its pending work and its kept requests
+  std::vector<std::string> watches = {};  // the rows that `find_watches` has read
+  key_rows rows = {};  // of a claimed key: its pending work, its kept requests and its watches
   std::vector<store_response> of_group = {};  // one for each request, if they differ
   bool has_more = false;                      // `sweep_keys` or `build_indexes` has not finished
   std::uint64_t generation = 0;               // of the database that has responded

@@ -54,6 +54,10 @@ class incoming_calls final : private incoming_sends::receivers {
   void find_worst_keys(std::size_t count, const std::function<void(const key_reports&)>& done);
   /// Null unless this node runs the service with keys in memory.
   [[nodiscard]] memory_keys* keys_in_memory(const std::string& service);
+  /// Null unless it runs the service with stored keys.
+  [[nodiscard]] stored_keys* keys_in_store(const std::string& service) {
+    return is_stored(service) ? &keyed_.at(service).stored : nullptr;
+  }
   /// Those of keys in memory that have failed, or are dead letters.
   [[nodiscard]] std::vector<pending_entry> troubled_timers(std::size_t limit);
   /// Whether the node has no lease and no key that another node can take.

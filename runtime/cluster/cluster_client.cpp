@@ -395,11 +395,23 @@ wire::Watch cluster_client::watch_record() const {
   record.set_service(target_->service);
   record.set_member(std::string(address().member));
   record.mutable_watched()->set_key(key_);
-  record.mutable_watched()->set_may_begin(is_unused_);
   return record;
 }
 
 // A key of this node gets its life at once, so that the next message cannot end it unnoticed.
+void cluster_client::find_life(wire::Life& watched) const {
+  watched.set_may_begin(is_unused_);
+  const auto desired = target_->hub->desired.get();
+  const local_service* local = desired->find(target_->service);
+  if (key_kept_here(local, *target_, key_, {}) == nullptr) return;
+  const auto cell = local->keys->directory().find_or_add(std::string(key_));
+  const bool is_reached = !has_open_messages(*target_, key_);
+  const std::uint64_t new_life = random_life(*target_->hub);
+  const std::scoped_lock hold(cell->lock);
+  if (is_reached && (cell->exists() || is_unused_) && local->keys->gate().admits(*cell))
+    watched.set_life(mark_life(target_->hub, *cell, new_life));
+}
+
 error cluster_client::watch_key(const std::shared_ptr<detail::service_client>& watcher,
                                 const detail::any_value& notice) {
   const auto desired = target_->hub->desired.get();
@@ -407,23 +419,15 @@ error cluster_client::watch_key(const std::shared_ptr<detail::service_client>& w
   if (key_.empty() || key_.size() > incoming_calls::max_key_bytes ||
       !target_->codecs.is_serializable() || (local != nullptr && !can_be_watched(local->offer)))
     return hosted_client::watch_key(watcher, notice);
-  if (detail::is_output_held()) return detail::hold_watch(*this, watcher, notice);
-  wire::Watch record = watch_record();
-  if (key_kept_here(local, *target_, key_, {}) != nullptr) {
-    const auto cell = local->keys->directory().find_or_add(std::string(key_));
-    const bool is_reached = !has_open_messages(*target_, key_);
-    const std::uint64_t new_life = random_life(*target_->hub);
-    const std::lock_guard hold(cell->lock);
-    if (is_reached && (cell->exists() || is_unused_) && local->keys->gate().admits(*cell))
-      record.mutable_watched()->set_life(mark_life(target_->hub, *cell, new_life));
-  }
-  error problem = start_watch(target_->hub, std::move(record), watcher, notice);
-  target_->hub->messages.note_call(open_messages::receiver_hash(target_->service, key_));
-  return problem;
+  if (detail::is_output_held() && !may_be_recorded(watcher))
+    return detail::hold_watch(*this, watcher, notice);
+  return start_watch(target_->hub, watch_record(), watcher, notice,
+                     [this, self = shared_self()](wire::Life& watched) { find_life(watched); });
 }
 
 void cluster_client::unwatch_key(const std::shared_ptr<detail::service_client>& watcher) {
-  if (detail::is_output_held()) return detail::hold_unwatch(*this, watcher);
+  if (detail::is_output_held() && !may_be_recorded(watcher))
+    return detail::hold_unwatch(*this, watcher);
   if (!key_.empty()) cancel_watch(target_->hub, watch_record(), watcher);
 }
 

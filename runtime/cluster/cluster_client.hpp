@@ -56,6 +56,7 @@ class cluster_client final : public detail::standalone_client, public detail::dr
 
  private:
   [[nodiscard]] wire::Watch watch_record() const;
+  void find_life(wire::Life& watched) const;
   void note_local_send();
   /// Checks a call or a send, and completes its ids and attributes.
   [[nodiscard]] error prepare(detail::outgoing_request& request);

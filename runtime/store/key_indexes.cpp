@@ -60,7 +60,8 @@ index_plan plan_indexes(sql_connection& connection, bool may_convert) {
   index_plan plan{.adds_column = converts && !has_column &&
                                  table_meets(connection, "pg_total_relation_size(oid) < 32000000"),
                   .missing = {{"troupe_dead_sends", "key", is_letter_row},
-                              {"troupe_send_positions", "key", is_position_row}}};
+                              {"troupe_send_positions", "key", is_position_row},
+                              {"troupe_key_watches", "key", is_watch_row}}};
   const bool has_value_indexes = present.contains(work_index) && present.contains(vacancy_index) &&
                                  present[work_index] && present[vacancy_index];
   if (present[tag_index] || plan.adds_column || (has_column && (converts || !has_value_indexes))) {

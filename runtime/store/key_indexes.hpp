@@ -15,6 +15,7 @@ namespace troupe::store {
 /// A statement uses an index only if it has these very words.
 inline constexpr std::string_view is_letter_row = "substr(key, 1, 12) = 'dead-letter/'";
 inline constexpr std::string_view is_position_row = "substr(key, 1, 14) = 'requests-from/'";
+inline constexpr std::string_view is_watch_row = "substr(key, 1, 8) = 'watches/'";
 struct tag_terms {
   std::string_view tag;
   std::string_view is_work_row;

@@ -172,9 +172,10 @@ request_identity::request_identity(const wire::Call& call) : sent(call.identity(
   request_hash = hash_of_message(call.payload(), max_depth);
 }
 
-std::array<request_identity::mark, 3> request_identity::marks() const {
+std::array<request_identity::mark, 4> request_identity::marks() const {
   return {sent.sequence() == 0 ? mark() : mark(sent.sender(), sent.sequence()), key,
-          sent.outbox().empty() ? mark() : mark(stable_hash(sent.outbox()), 0)};
+          sent.outbox().empty() ? mark() : mark(stable_hash(sent.outbox()), 0),
+          sent.watch().empty() ? mark() : mark(0, stable_hash(sent.watch()))};
 }
 
 std::string kept_requests::page::row_name() const {

@@ -22,7 +22,7 @@ struct request_identity {
 
   /// Two requests that share one of these must not be open at the same time. Missing ones are zeros.
   using mark = std::pair<std::uint64_t, std::uint64_t>;
-  [[nodiscard]] std::array<mark, 3> marks() const;
+  [[nodiscard]] std::array<mark, 4> marks() const;
 
   wire::Identity sent;
   // The hashes are 0 without an idempotency key.

@@ -34,6 +34,7 @@ result<key_claim> key_claim::load(store_response stored, const cluster_context& 
                   .requests = *std::move(kept),
                   .outbox = std::move(outbox),
                   .inherited = std::move(inherited),
+                  .watches = recorded_watches(stored.rows),
                   .has_work_row = has_work_row};
   claim.apply_clock(record, context);
   claim.note_record(record);
@@ -62,6 +63,11 @@ void key_claim::add_send(key_outbox::send request, std::uint32_t depth,
   outbox.add(std::move(request), room);
 }
 
+bool key_claim::note_watches() noexcept {
+  if (watches.has_changes()) outbox.mark_as_changed();
+  return watches.has_changes();
+}
+
 void key_claim::park_dead_timers(detail::key_timers& timers, const cluster_context& context) {
   std::erase_if(timers, [&](const auto& named) {
     if (named.second.retry != time_point::max()) return false;
@@ -82,6 +88,8 @@ store_request key_claim::take_write(const std::string& service, key_record recor
                       .keeps_state = !taken.has_new_state,
                       .erases_letters = taken.erases_letters};
   std::string row = outbox.save(service, inherited.to_wire(record.timers, context), write);
+  watches.save(write);
+  note_watches();
   requests.save(context.wall_clock_ms(), row.empty() && !has_state, write.rows);
   if (std::exchange(has_work_row, !row.empty()) || !row.empty()) write.timers = std::move(row);
   leave_out_unchanged_rows(*this, write);

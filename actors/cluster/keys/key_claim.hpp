@@ -4,6 +4,7 @@
 #include "actors/cluster/keys/kept_requests.hpp"
 #include "actors/cluster/keys/key_memory.hpp"
 #include "actors/cluster/keys/key_outbox.hpp"
+#include "actors/cluster/keys/recorded_watches.hpp"
 
 namespace troupe::cluster {
 
@@ -30,6 +31,8 @@ struct key_claim {
   /// `depth` is that of the request that sends.
   void add_send(key_outbox::send request, std::uint32_t depth, key_outbox::window_size room,
                 const cluster_context& context);
+  /// To be called after `watches` may have changed. Returns whether they need a write.
+  bool note_watches() noexcept;
   /// Makes dead letters of those that are never due.
   void park_dead_timers(detail::key_timers& timers, const cluster_context& context);
   /// Takes the `changes` and those of the outbox. `record` needs its bytes only for a new state. The lease is missing.
@@ -40,6 +43,7 @@ struct key_claim {
   kept_requests requests;
   key_outbox outbox;
   inherited_timers inherited = {};
+  recorded_watches watches = {};
   key_changes changes = {};
   time_point trusted_until =
       {};  // After that, no send leaves before the store has confirmed the claim.

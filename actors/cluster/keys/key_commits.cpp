@@ -36,14 +36,16 @@ bool has_only_read(const key_record& before, const key_state& after,
          std::ranges::equal(after.timers, before.timers, is_same_timer);
 }
 
-// A key that stays as it began needs no state, unless it has timers.
+// A key that stays as it began needs no state, unless it has timers or watches.
 void take_state(key_claim& claim, key_record& record, key_state& state, bool is_read) {
   record.worker.swap(state.worker);
   if (is_read) return;
   if (state.is_erased) {
     record.bytes.reset();
     claim.changes.erases = true;
-  } else if (!state.is_unchanged || (!record.bytes && !state.timers.empty())) {
+    claim.watches.clear();
+  } else if (!state.is_unchanged ||
+             (!record.bytes && !(state.timers.empty() && claim.watches.empty()))) {
     record.bytes.swap(state.bytes);
     claim.changes.has_new_state = true;
   }
@@ -102,8 +104,10 @@ void key_commits::end_turn(const key_ptr& key, const request_ptr& request, wire:
                            key_turn&& turn) {
   if (turn.goes_on) return stored_keys::close(*key, *request);
   if (request->identity.is_refused_send(error_in(reply))) reply.set_not_run(false);
-  if (!turn.holds_key || !key->is_serving())
+  if (!turn.holds_key || !key->is_serving()) {
+    record_watches(*key, *request, reply, {});
     return end_without_key(key, request, std::move(reply), turn.was_released);
+  }
   key->is_held = true;
   key->holder = request;
   if (auto refusal =
@@ -113,8 +117,25 @@ void key_commits::end_turn(const key_ptr& key, const request_ptr& request, wire:
       keys_.limits().count_refusal(code);
     turn.changed = {};
   }
+  record_watches(*key, *request, reply, turn);
   accept(key, request, std::move(reply), std::move(turn.changed));
   if (keys_.limits().pipelined_commits && key->holder == request) key->holder.reset();
+}
+
+// The write of the turn takes the changes. If it has none, an upkeep does.
+void key_commits::record_watches(stored_key& key, const stored_request& request,
+                                 const wire::Reply& reply, const key_turn& turn) {
+  const std::string& notice_row = request.identity.sent.watch();
+  if ((notice_row.empty() && turn.watches.empty()) || !key.is_serving()) return;
+  if (ends_watch(error_in(reply))) key.claim->watches.remove(notice_row);
+  for (const std::shared_ptr<wire::Watch>& change : turn.watches) {
+    const wire::Call& watcher = change->watcher();
+    if (!turn.changed.bytes || watcher.service() != keys_.service() || watcher.key() != key.name)
+      continue;
+    change->set_recorded(true);
+    key.claim->watches.apply(*change);
+  }
+  if (key.claim->note_watches()) keys_.work().review(key);
 }
 
 // A request that has released its key may answer from an old state, but not from one that was never committed.
@@ -185,7 +206,8 @@ void key_commits::accept(const key_ptr& key, const request_ptr& request, wire::R
   const auto change = [&](key_record& record) {
     if (problem && request->kind == turn_kind::timer)
       event_name = fail_timer(claim, record.timers, problem);
-    is_read = has_state && has_only_read(record, state, request->identity.sent);
+    is_read = has_state && !claim.watches.has_changes() &&
+              has_only_read(record, state, request->identity.sent);
     if (has_state) take_state(claim, record, state, is_read);
     claim.apply_clock(record, context);
     claim.note_record(record);
@@ -220,8 +242,10 @@ void key_commits::add(stored_key& key, need work, const request_ptr& request, wi
 }
 
 void key_commits::keep_up(const key_ptr& key, const request_ptr& request) {
-  const key_claim& claim = *key->claim;
-  if (claim.outbox.has_changes() || claim.outbox.is_held_up(keys_.outbox_window()) ||
+  key_claim& claim = *key->claim;
+  claim.watches.remove(request->identity.sent.watch());
+  if (claim.note_watches() || claim.outbox.has_changes() ||
+      claim.outbox.is_held_up(keys_.outbox_window()) ||
       keys_.parts().context.now >= claim.trusted_until)
     return add(*key, need::write, request, {});
   stored_keys::answer(*key, request, {});
@@ -340,10 +364,11 @@ void key_commits::write(const key_ptr& key) {
   };
   if (!key->memory->use(std::cref(copy))) return keys_.drop(key, lost_during_request);
   const bool had_work = claim.has_work_row;
+  const bool has_watches = claim.watches.has_changes();
   store_request request = claim.take_write(keys_.service(), std::move(saved), context);
   request.lease = lease_of(keys_.service(), key->name);
   keys_.count_kept_bytes(*key);
-  auto written = [this, key, &context, start = context.now, version = claim.version,
+  auto written = [this, key, &context, start = context.now, version = claim.version, has_watches,
                   has_work = had_work || claim.has_work_row, generation = context.store_generation,
                   ended = std::make_shared<key_commit>(std::exchange(key->next, {}))](
                      const result<store_response>& response) {
@@ -351,6 +376,7 @@ void key_commits::write(const key_ptr& key) {
     if (!response) {
       fail(key, *ended, response.error(), reason_of_fence(generation, context));
       if (has_work) keys_.work().review_later(key->name);
+      if (has_watches) keys_.doubt_watches();
       return;
     }
     // All writes that have waited for the same stall are one sample.

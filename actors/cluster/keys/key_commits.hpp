@@ -51,6 +51,9 @@ class key_commits {
   [[nodiscard]] wire::Reply uncommitted(const std::string& reason) const;
   void end_without_key(const key_ptr& key, const request_ptr& request, wire::Reply&& reply,
                        bool was_released);
+  /// Ends the watch of a notice, and records those that the turn has changed.
+  void record_watches(stored_key& key, const stored_request& request, const wire::Reply& reply,
+                      const key_turn& turn);
   /// Returns the event to log, or an empty text.
   [[nodiscard]] std::string_view fail_timer(key_claim& claim, detail::key_timers& timers,
                                             const error& problem) const;

@@ -40,6 +40,8 @@ struct key_turn {
   bool was_released = false;  // by its handler
   key_state changed = {};     // It has no bytes after a failure.
   bool goes_on = false;       // It has just released the key, and its reply is yet to come.
+  // What its handler has watched and unwatched, in that order. See `new_watch::change`.
+  std::vector<std::shared_ptr<wire::Watch>> watches = {};
 };
 using turn_callback = std::function<void(wire::Reply&&, key_turn&&)>;
 

@@ -4,6 +4,7 @@
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <xxhash.h>
 #include <troupe/support/hex.hpp>
+#include <troupe/support/mix.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
@@ -21,6 +22,7 @@ constexpr std::uint32_t version_with_outbox = 2;
 constexpr std::uint32_t version_with_backlog = 3;
 constexpr std::uint32_t version_with_period = 4;
 constexpr std::uint32_t parked_work_version = 1;
+constexpr std::uint32_t stored_watch_version = 1;
 constexpr std::size_t letter_time_digits = 13;
 
 void append_big_endian(std::string& bytes, std::uint64_t number) {
@@ -146,6 +148,27 @@ std::string dead_letter_row(std::int64_t time_ms, std::uint64_t id) {
 std::int64_t time_of_dead_letter(std::string_view row) {
   return parse_number<std::int64_t>(row.substr(dead_letter_prefix.size(), letter_time_digits))
       .value_or(0);
+}
+
+std::string watch_row(const wire::Watch& watch) {
+  const std::uint64_t actor = mix(stable_hash(watch.service()), stable_hash(watch.watched().key()));
+  return concat({watch_prefix, padded_decimal(actor), "-",
+                 watch.cancels() ? "" : padded_decimal(watch.id())});
+}
+
+std::string encode_watch(const wire::Watch& watch) {
+  wire::StoredWatch stored;
+  stored.set_version(stored_watch_version);
+  *stored.mutable_watch() = watch;
+  stored.mutable_watch()->clear_journey();
+  return stored.SerializeAsString();
+}
+
+result<wire::Watch> decode_watch(const std::string& row) {
+  wire::StoredWatch stored;
+  if (!stored.ParseFromString(row) || stored.version() != stored_watch_version)
+    return error{errc::bad_config, "a watch of a key is damaged, or of a newer release"};
+  return std::move(*stored.mutable_watch());
 }
 
 bool row_digest::replace(std::string_view content) {

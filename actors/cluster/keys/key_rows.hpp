@@ -15,6 +15,7 @@
 //   timers                  a KeyTimers: the timers, the next sends, and where the backlogs begin and end
 //   backlog/QUEUE/NUMBER    a ParkedWork: one further send
 //   dead-letter/TIME-ID     a ParkedWork
+//   watches/ACTOR-ID        a StoredWatch, see `recorded_watches`
 //   requests..., responses...  see `kept_requests` and `request_archive`
 //
 // Numbers in names are decimal and of a fixed width, so that they have their order in each collation.
@@ -23,6 +24,7 @@ namespace troupe::cluster {
 
 inline constexpr std::string_view backlog_prefix = "backlog/";
 inline constexpr std::string_view dead_letter_prefix = "dead-letter/";
+inline constexpr std::string_view watch_prefix = "watches/";
 
 /// How long the rows of a key stay after it has lost its state and finished its work.
 inline constexpr std::chrono::milliseconds vacant_key_retention = std::chrono::minutes(30);
@@ -64,6 +66,12 @@ class row_digest {
                                  const wire::KeyTimers::Send& send);
 [[nodiscard]] std::string dead_letter_row(std::int64_t time_ms, std::uint64_t id);
 [[nodiscard]] std::int64_t time_of_dead_letter(std::string_view row);
+
+/// For a record that `cancels`, it is the beginning of the names of all watches that this ends.
+[[nodiscard]] std::string watch_row(const wire::Watch& watch);
+[[nodiscard]] std::string encode_watch(const wire::Watch& watch);
+/// Returns `bad_config` for bytes that this release cannot read.
+[[nodiscard]] result<wire::Watch> decode_watch(const std::string& row);
 
 /// The ids by which operators name what is in the row `timers`. That of other work is the name of its row.
 [[nodiscard]] std::string id_of_timer(std::string_view name);

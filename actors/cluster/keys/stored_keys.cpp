@@ -48,6 +48,14 @@ bool is_vacant(const stored_key& key) {
   return key.is_serving() && !key.is_busy() && !key.claim->has_state && key.claim->outbox.is_idle();
 }
 
+// Another node may have claimed the key and recorded the watch, so the reply waits for a check of the claim.
+bool drops_needless_notice(stored_key& key, const request_ptr& request) {
+  const wire::Identity& sent = request->identity.sent;
+  if (!sent.needs_watch() || key.claim->watches.contains(sent.watch())) return false;
+  key_commits::add(key, key_commit::need::fence, request, {});
+  return true;
+}
+
 // The call before it has then failed with an earlier claim, or is with a former owner. Its sender repeats both in their order.
 bool would_pass_predecessor(const stored_key* key, const wire::Identity& identity) {
   if (identity.predecessor() == 0) return false;
@@ -137,8 +145,9 @@ void stored_keys::tick() {
 }
 
 void stored_keys::count_kept_bytes(stored_key& key) {
-  kept_bytes_ -= std::exchange(key.counted_bytes,
-                               key.claim->requests.bytes() + key.claim->outbox.window_bytes());
+  kept_bytes_ -= std::exchange(
+      key.counted_bytes,
+      key.claim->requests.bytes() + key.claim->outbox.window_bytes() + key.claim->watches.bytes());
   kept_bytes_ += key.counted_bytes;
 }
 
@@ -216,6 +225,21 @@ void stored_keys::submit(arriving_call&& arriving, reply_callback done) {
   limits_.count_rejection();
   done(rejected(
       over_limit(concat({"the service '", service_, "' has as many keys as max_keys allows"}))));
+}
+
+// The limit of keys does not hold, because that of watches bounds these requests.
+void stored_keys::remove_watches(const wire::Watch& watch, reply_callback done) {
+  const auto request = std::make_shared<stored_request>(
+      stored_request{.kind = turn_kind::upkeep, .done = std::move(done)});
+  request->identity.sent.set_watch(watch_row(watch));
+  add_request(use(watch.watcher().key(), true), request);
+}
+
+void stored_keys::update_watch(const wire::Watch& watch) {
+  const key_ptr key = find(watch.watcher().key());
+  if (!key || !key->is_serving()) return;
+  key->claim->watches.update(watch);
+  if (key->claim->note_watches()) deliveries_.review(*key);
 }
 
 void stored_keys::adopt_all(wire::Call&& call, time_point deadline, reply_callback done) {
@@ -419,7 +443,7 @@ bool stored_keys::answers_without_handler(const key_ptr& key, const request_ptr&
       is_from_other_generation
           ? rejected(as_error_of_store({errc::unavailable, new_generation_text}))
           : key->claim->requests.find(request->identity);
-  if (!reply) return false;
+  if (!reply) return drops_needless_notice(*key, request);
   if (is_from_other_generation || (!reply->not_run() && generation != 0)) {
     commits_.confirm_generation(key, request, *std::move(reply));
   } else {

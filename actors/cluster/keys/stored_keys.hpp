@@ -2,6 +2,7 @@
 
 #include <string>
 #include <unordered_map>
+#include <utility>
 
 #include "actors/cluster/keys/deliveries.hpp"
 #include "actors/cluster/keys/due_key_search.hpp"
@@ -42,7 +43,17 @@ class stored_keys {
   [[nodiscard]] std::size_t size() const noexcept { return by_name_.size(); }
   [[nodiscard]] deliveries& work() noexcept { return deliveries_; }
 
+  /// Deletes the row of the watch, or of those that it `cancels`. Its watcher is a key of this service.
+  void remove_watches(const wire::Watch& watch, reply_callback done);
+  /// The row of the watch gets its life with the next write, if this node has claimed its watcher.
+  void update_watch(const wire::Watch& watch);
+  /// Whether a write that has failed since the last call may have recorded watches, which nobody has begun.
+  [[nodiscard]] bool take_doubt_of_watches() noexcept {
+    return std::exchange(doubts_watches_, false);
+  }
+
   // The rest is for its parts.
+  void doubt_watches() noexcept { doubts_watches_ = true; }
   /// Null unless it is in the memory.
   [[nodiscard]] key_ptr find(std::string_view name) const;
   /// Returns null if there is no room for a new key.
@@ -107,6 +118,7 @@ class stored_keys {
   std::list<key_ptr> by_use_;   // the least recently used one first
   std::size_t kept_bytes_ = 0;  // of all claims
   std::uint64_t placement_hash_ = 0;
+  bool doubts_watches_ = false;
   key_commits commits_{*this};
   deliveries deliveries_{parts_, *this};
   due_key_search search_{parts_, *this};

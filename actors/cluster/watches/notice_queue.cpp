@@ -1,5 +1,8 @@
 #include "actors/cluster/watches/notice_queue.hpp"
 
+#include "actors/cluster/keys/key_rows.hpp"
+#include "actors/cluster/keys/recorded_watches.hpp"
+
 namespace troupe::cluster {
 namespace {
 
@@ -8,12 +11,16 @@ constexpr duration notice_time = std::chrono::minutes(1);
 
 class notice_group final : public send_group {
  public:
-  notice_group(local_actors& actors, std::string service)
-      : actors_(actors), service_(std::move(service)) {}
+  notice_group(local_actors& actors, const wire::Call& call, std::function<void()> on_undelivered)
+      : actors_(actors),
+        service_(call.service()),
+        is_recorded_(call.identity().needs_watch()),
+        on_undelivered_(std::move(on_undelivered)) {}
 
   [[nodiscard]] std::deque<queued_send>& close() override { return sends; }
   void end(std::size_t count, const error& problem) override {
     sends.erase(sends.begin(), sends.begin() + static_cast<std::ptrdiff_t>(count));
+    if (is_recorded_ && !ends_watch(problem)) return on_undelivered_();
     // A notice that nobody needs is no lost message.
     if (problem && !is_caused_by(failure_cause::ended_actor, problem))
       actors_.count_losses(service_, problem, count);
@@ -24,22 +31,28 @@ class notice_group final : public send_group {
  private:
   local_actors& actors_;
   const std::string service_;
+  const bool is_recorded_;
+  const std::function<void()> on_undelivered_;
 };
 
 bool is_same_watcher(const wire::Call& a, const wire::Call& b) {
   return a.key() == b.key() && a.service() == b.service() && a.target() == b.target() &&
-         a.signature() == b.signature();
+         a.signature() == b.signature() && a.identity().watch() == b.identity().watch();
 }
 
 }  // namespace
 
 void notice_queue::add(const wire::Watch& watch, const actor_down& down,
-                       std::shared_ptr<void> counted) {
+                       std::shared_ptr<void> counted, bool may_have_row) {
   const int index = std::min(static_cast<int>(down.reason), watch.notices_size() - 1);
   waiting_.push_back({watch.watcher(),
                       index < 0 ? context_.services.actors()->encode(down, watch.names_its_type())
                                 : watch.notices(index),
                       std::move(counted)});
+  if (!may_have_row) return;
+  wire::Identity& identity = *waiting_.back().watcher.mutable_identity();
+  identity.set_watch(watch_row(watch));
+  identity.set_needs_watch(watch.recorded());
 }
 
 bool notice_queue::is_held() const {
@@ -50,7 +63,8 @@ bool notice_queue::is_held() const {
 void notice_queue::advance() {
   while (!waiting_.empty() && open_ < max_open_notices && !is_held()) {
     wire::Call call = waiting_.front().watcher;
-    const auto group = std::make_shared<notice_group>(*context_.services.actors(), call.service());
+    const auto group =
+        std::make_shared<notice_group>(*context_.services.actors(), call, on_undelivered_);
     std::vector<std::shared_ptr<void>> counted;
     for (; !waiting_.empty() && counted.size() < max_batch_sends &&
            is_same_watcher(waiting_.front().watcher, call);

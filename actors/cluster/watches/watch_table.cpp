@@ -45,7 +45,52 @@ watch_table::position watch_table::insert(new_watch added) {
   const auto watch =
       watches_.try_emplace(id, held_watch{std::move(added), parts_.context.now}).first;
   if (other_home(watch->second) != nullptr) leaving_.insert(id);
+  if (!leaving_.contains(id)) record_cancellation(watch->second);
   return watch;
+}
+
+bool watch_table::restore(wire::Watch record) {
+  if (const auto known = watches_.find(id_of(record)); known != watches_.end()) {
+    known->second.record.set_recorded(true);
+    return true;
+  }
+  if (actors().watches() >= 2 * max_watches) return false;
+  visit_after(insert({.record = std::move(record), .counted = actors().count_watch()}), {});
+  return true;
+}
+
+bool watch_table::is_recorded(held_watch& watch) {
+  if (watch.change && watch.change->recorded()) {
+    watch.record.set_recorded(true);
+    watch.change.reset();
+  }
+  return watch.record.recorded();
+}
+
+// Without its life, a watch that is restored would take the next actor of that name for its own.
+void watch_table::record_life(held_watch& watch) {
+  if (is_recorded(watch)) {
+    if (stored_keys* const keys = incoming_.keys_in_store(watch.record.watcher().service()))
+      keys->update_watch(watch.record);
+  } else if (watch.change) {
+    *watch.change->mutable_watched() = watch.record.watched();
+  }
+}
+
+void watch_table::remove_rows(const wire::Watch& record) {
+  const std::string& service = record.watcher().service();
+  stored_keys* const keys = incoming_.keys_in_store(service);
+  if (keys == nullptr || record.watcher().key().empty()) return;
+  keys->remove_watches(record, [this, service](const wire::Reply& reply) {
+    if (const error problem = error_in(reply)) actors().count_losses(service, problem, 1);
+  });
+}
+
+// For one that has reached its home. Others than the watcher may cancel its watches.
+void watch_table::record_cancellation(held_watch& watch) {
+  if (!watch.record.cancels() || is_recorded(watch)) return;
+  watch.record.set_recorded(true);
+  remove_rows(watch.record);
 }
 
 void watch_table::erase(position watch) {
@@ -54,9 +99,14 @@ void watch_table::erase(position watch) {
 }
 
 void watch_table::add(new_watch added) {
-  added.record.set_id(added.record.cancels() ? 0 : parts_.context.random() | 1U);
+  if (!added.change) added.record.set_id(added.record.cancels() ? 0 : parts_.context.random() | 1U);
   const std::shared_ptr<void> order_mark = std::move(added.order_mark);
   const auto watch = insert(std::move(added));
+  if (const wire::Life& watched = watch->second.record.watched(); watched.has_end()) {
+    receive_life(watch, watched);
+    return notices_.advance();
+  }
+  if (watch->second.record.watched().life() != 0) record_life(watch->second);
   if (open_watches_ >= max_open_watches) return retry(watch);
   std::list<order_draft> drafts;
   visit(watch, drafts);
@@ -110,7 +160,8 @@ void watch_table::count_abandoned() {
     const wire::Call& watcher = watch->second.record.watcher();
     const service_placement* const placement = parts_.directory.find(watcher.service());
     if (watch->second.local) continue;
-    if (placement != nullptr && !placement->owners.empty() && !watch->second.record.cancels()) {
+    if (placement != nullptr && !placement->owners.empty() && !watch->second.record.cancels() &&
+        !is_recorded(watch->second)) {
       actors().count_losses(watcher.service(),
                             {errc::stopping, "a watch has ended with the node that had it"}, 1);
     }
@@ -120,6 +171,7 @@ void watch_table::count_abandoned() {
 
 void watch_table::tick() {
   if (parts_.context.now >= next_round_) review();
+  search_.tick();
   notices_.advance();
 }
 
@@ -232,6 +284,7 @@ void watch_table::visit(position watch, std::list<order_draft>& drafts) {
     return pass_on(watch, *home, drafts);
   if (home == nullptr) leaving_.erase(watch->first);
   record.clear_journey();
+  record_cancellation(held);
   if (record.cancels() || has_lost_watcher(held)) return erase(watch);
   if (held.reviewed != round_) check(watch, drafts);
 }
@@ -241,6 +294,7 @@ void watch_table::pass_on(position watch, const provider& home, std::list<order_
   wire::Watch& record = watch->second.record;
   const auto& [watched, watcher, own] = watch->first;
   if (own != 0 && watches_.contains({watched, watcher, 0})) return retry(watch);
+  record.set_recorded(is_recorded(watch->second));
   if (record.journey() == 0) record.set_journey(parts_.context.random() | 1U);
   *order_for(watch, wire::Order::ADOPT_WATCHES, home, drafts).add_watches() = record;
 }
@@ -275,6 +329,7 @@ void watch_table::miss_owner(position watch) {
         {errc::bad_input,
          concat({"'", record.service(), "' has no keys in memory, so a watch of it has ended"})},
         1);
+    if (is_recorded(watch->second)) remove_rows(record);
     return erase(watch);
   }
   const member* const former = parts_.members.table().find(record.member());
@@ -331,8 +386,10 @@ void watch_table::receive_life(position watch, const wire::Life& found) {
   if (held.ended) return receive_sends(watch, found.sends_have_ended());
   if (found.is_alive()) {
     held.missed.reset();
+    const bool is_first = held.record.watched().life() == 0;
     held.record.mutable_watched()->set_life(found.life());
     held.record.mutable_watched()->set_may_begin(false);
+    if (is_first) record_life(held);
     return;
   }
   if (found.is_unknown() || held.record.journey() != 0) {
@@ -396,7 +453,8 @@ void watch_table::notify(position watch, end_reason reason, error problem) {
   if (held.local) {
     held.local->notify(down, actors().count_notice());
   } else {
-    notices_.add(held.record, down, std::move(held.counted));
+    const bool may_have_row = is_recorded(held) || held.change != nullptr;
+    notices_.add(held.record, down, std::move(held.counted), may_have_row);
   }
   erase(watch);
 }

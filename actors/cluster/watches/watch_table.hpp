@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "actors/cluster/watches/notice_queue.hpp"
+#include "actors/cluster/watches/watch_search.hpp"
 #include "actors/cluster/watches/watched_lives.hpp"
 
 namespace troupe::cluster {
@@ -23,6 +24,9 @@ struct new_watch {
   std::shared_ptr<local_watcher> local = {};  // null if `record` has the notice
   std::shared_ptr<void> counted = {};         // see `local_actors::count_watch`
   std::shared_ptr<void> order_mark = {};      // for its first question; see `call_request`
+  // Null unless the handler of a stored key has made it. The turn of that handler has the same copy of `record`, and marks
+  // it when it records the watch. That may follow the start of the watch, since a handler that awaits lets its effects out.
+  std::shared_ptr<wire::Watch> change = {};
 };
 
 inline constexpr std::size_t max_watches = 1U << 20U;  // of one node
@@ -36,10 +40,16 @@ inline constexpr std::size_t max_watches = 1U << 20U;  // of one node
 ///
 /// A notice must not pass the last sends of its actor. If that actor's node had open sends at the end, the watch stays until
 /// the node has none of them left for this watcher, or is gone. So a slow receiver holds up only its own notices.
+///
+/// The watches of a stored key also have rows, see `recorded_watches`. After a crash, `watch_search` brings them back.
 class watch_table {
  public:
   watch_table(cluster_parts parts, incoming_calls& incoming, notice_queue::starter start)
-      : parts_(parts), incoming_(incoming), start_(start), notices_(parts, std::move(start)) {}
+      : parts_(parts),
+        incoming_(incoming),
+        start_(start),
+        notices_(parts, std::move(start), [this] { search_.repeat_soon(); }),
+        search_(parts, incoming, std::bind_front(&watch_table::restore, this)) {}
 
   /// A record that `cancels` ends the watches between its two actors, also at their home.
   void add(new_watch added);
@@ -84,6 +94,12 @@ class watch_table {
   [[nodiscard]] static watch_id id_of(const wire::Watch& record);
   [[nodiscard]] local_actors& actors() const { return *parts_.context.services.actors(); }
   position insert(new_watch added);
+  [[nodiscard]] bool restore(wire::Watch record);
+  /// Takes over the mark of its `change`.
+  static bool is_recorded(held_watch& watch);
+  void record_life(held_watch& watch);
+  void remove_rows(const wire::Watch& record);
+  void record_cancellation(held_watch& watch);
   [[nodiscard]] const provider* other_home(const held_watch& watch) const;
   [[nodiscard]] bool has_lost_watcher(const held_watch& watch) const;
   [[nodiscard]] const provider* owner_of_watched(const wire::Watch& record) const;
@@ -114,6 +130,7 @@ class watch_table {
   incoming_calls& incoming_;
   notice_queue::starter start_;
   notice_queue notices_;
+  watch_search search_;
   std::map<watch_id, held_watch> watches_;
   std::set<watch_id> leaving_;                         // They have another home.
   std::set<std::pair<time_point, watch_id>> retries_;  // They may have ended since.

@@ -5,6 +5,7 @@
 
 #include "runtime/cluster/cluster_client.hpp"
 #include "runtime/node/scheduler.hpp"
+#include "runtime/service/calls/held_output.hpp"
 #include "runtime/service/keys/distant_watches.hpp"
 
 namespace troupe::cluster {
@@ -118,10 +119,58 @@ void await_first_message(detail::entity_cell& cell) {
   keys.ring_by(due);
 }
 
-void post_watch(const shared_hub& hub, new_watch added) {
+void post_watch(const shared_hub& hub, new_watch added, const life_finder& find_life) {
+  wire::Life& watched = *added.record.mutable_watched();
+  if (find_life) find_life(watched);
+  // No later message may end the actor before it has its life.
+  if (watched.life() == 0 && !added.record.cancels())
+    added.order_mark = hub->order_mark(added.record.service(), watched.key());
+  const std::uint64_t receiver =
+      open_messages::receiver_hash(added.record.service(), watched.key());
   hub->watch_tasks.post(
       hub, [kept = std::make_shared<new_watch>(std::move(added)), counted = hub->posts->add()](
                cluster_state& state) { state.watches().add(std::move(*kept)); });
+  hub->messages.note_call(receiver);
+}
+
+error hold_change(const shared_hub& hub, new_watch added, life_finder find_life) {
+  detail::turn_output& output = *detail::turn_output::of_thread;
+  if (output.gate) {
+    if (!added.record.cancels()) added.record.set_id(random_life(*hub));
+    added.change = std::make_shared<wire::Watch>(added.record);
+  }
+  const std::shared_ptr<wire::Watch> change = added.change;
+  const std::shared_ptr<detail::lost_messages> losses = hub->losses_of(added.record.service());
+  const error rejection =
+      detail::hold_output([hub, losses, added = std::move(added),
+                           find_life = std::move(find_life)](const error* problem) mutable {
+        if (problem == nullptr) return post_watch(hub, std::move(added), find_life);
+        if (problem != &detail::undone_request()) losses->count(*problem);
+      });
+  if (rejection) {
+    losses->count(rejection);
+  } else if (change) {
+    output.has_watch = true;
+    output.watch_changes.push_back(change);
+  }
+  return rejection;
+}
+
+error submit_watch(const shared_hub& hub, new_watch added, life_finder find_life) {
+  if (detail::is_output_held()) return hold_change(hub, std::move(added), std::move(find_life));
+  post_watch(hub, std::move(added), find_life);
+  return {};
+}
+
+void find_spawned_life(const shared_hub& hub, const std::shared_ptr<detail::entity_cell>& cell,
+                       wire::Life& life) {
+  const std::uint64_t new_life = random_life(*hub);
+  const std::scoped_lock hold(cell->lock);
+  if (cell->exists()) {
+    life.set_life(mark_life(hub, *cell, new_life));
+  } else if (cell->is_closed) {
+    set_end(life, cell->life->end);
+  }
 }
 
 class hub_access final : public detail::actor_network {
@@ -155,6 +204,11 @@ class hub_access final : public detail::actor_network {
     const shared_hub hub = hub_for(watched, watcher);
     if (!hub) return std::nullopt;
     wire::Watch record = record_of(watched);
+    if (may_be_recorded(watcher)) {
+      return start_watch(hub, std::move(record), watcher, notice,
+                         std::bind_front(find_spawned_life, hub, watched.shared_from_this()));
+    }
+    if (detail::is_output_held()) return std::nullopt;
     const std::uint64_t new_life = random_life(*hub);
     detail::cell_lock hold(watched.lock);
     if (!watched.exists()) return std::nullopt;
@@ -190,8 +244,13 @@ class hub_access final : public detail::actor_network {
 
 }  // namespace
 
+bool may_be_recorded(const shared_client& watcher) {
+  return detail::is_output_held() && detail::turn_output::of_thread->gate &&
+         as_portable(present_client(watcher)) != nullptr;
+}
+
 error start_watch(const shared_hub& hub, wire::Watch record, const shared_client& watcher,
-                  const detail::any_value& notice) {
+                  const detail::any_value& notice, life_finder find_life) {
   const shared_client present = present_client(watcher);
   set_watcher(record, present);
   new_watch added{.record = std::move(record), .counted = hub->watches->add(max_watches)};
@@ -210,11 +269,7 @@ error start_watch(const shared_hub& hub, wire::Watch record, const shared_client
   } else {
     added.local = std::make_shared<watcher_on_node>(present, notice);
   }
-  // No later message may end the actor before it has its life.
-  if (const wire::Life& watched = added.record.watched(); watched.life() == 0)
-    added.order_mark = hub->order_mark(added.record.service(), watched.key());
-  post_watch(hub, std::move(added));
-  return {};
+  return submit_watch(hub, std::move(added), std::move(find_life));
 }
 
 void cancel_watch(const shared_hub& hub, wire::Watch record, const shared_client& watcher) {
@@ -223,7 +278,9 @@ void cancel_watch(const shared_hub& hub, wire::Watch record, const shared_client
     return detail::unwatch_stand_ins(*cell, record.service(), record.watched().key());
   set_watcher(record, present);
   record.set_cancels(true);
-  post_watch(hub, {.record = std::move(record), .counted = hub->watches->add()});
+  // A rejection counts as a lost message.
+  std::ignore =
+      submit_watch(hub, {.record = std::move(record), .counted = hub->watches->add()}, {});
 }
 
 // For a key of the cluster, `node_gone` may be a move. A review finds out.

@@ -9,10 +9,16 @@ namespace troupe::cluster {
 
 using shared_hub = std::shared_ptr<const cluster_hub>;
 
+/// Adds what this node knows of a watched actor, at the moment at which the watch begins.
+using life_finder = std::function<void(wire::Life&)>;
+
+/// Whether this thread runs the handler of a stored key, and the watcher may be that key. The two functions below must then
+/// be called at once, so that the commit of the request has their change. They hold it back like any other effect.
+[[nodiscard]] bool may_be_recorded(const std::shared_ptr<detail::service_client>& watcher);
 /// `record` names the watched actor. See `actor_ref::watch`.
 [[nodiscard]] error start_watch(const shared_hub& hub, wire::Watch record,
                                 const std::shared_ptr<detail::service_client>& watcher,
-                                const detail::any_value& notice);
+                                const detail::any_value& notice, life_finder find_life = {});
 void cancel_watch(const shared_hub& hub, wire::Watch record,
                   const std::shared_ptr<detail::service_client>& watcher);
 

@@ -2,6 +2,7 @@
 
 #include "runtime/cluster/actors/arrived_call.hpp"
 #include "runtime/node/scheduler.hpp"
+#include "runtime/service/calls/turn_output.hpp"
 #include "runtime/service/keys/key_commands.hpp"
 #include "runtime/service/keys/stored_cell.hpp"
 
@@ -10,6 +11,13 @@ namespace {
 
 using detail::entity_cell;
 using detail::key_effects;
+
+key_turn with_watches(key_turn turn) {
+  if (!turn.changed.output) return turn;
+  for (const std::shared_ptr<void>& change : turn.changed.output->watch_changes)
+    turn.watches.push_back(std::static_pointer_cast<wire::Watch>(change));
+  return turn;
+}
 
 /// Passes the timers of one key to the cluster's actor.
 class posting_committer final : public detail::key_committer,
@@ -30,7 +38,8 @@ class posting_committer final : public detail::key_committer,
     const auto turn = std::make_shared<key_turn>(key_turn{.holds_key = holds_key});
     if (changed != nullptr) turn->changed = std::move(*changed);
     post_to(actor_, {[self = shared_from_this(), problem, turn](cluster_state&) {
-              self->on_timer_end_(problem ? failure(problem) : wire::Reply(), std::move(*turn));
+              self->on_timer_end_(problem ? failure(problem) : wire::Reply(),
+                                  with_watches(std::move(*turn)));
             }});
   }
 
@@ -63,7 +72,8 @@ class posting_call final : public stored_call,
   }
   void report() override {
     std::exchange(done_, {})(
-        std::move(reply_), {turn.has_value(), is_released_, std::move(turn).value_or(key_state())});
+        std::move(reply_),
+        with_watches({turn.has_value(), is_released_, std::move(turn).value_or(key_state())}));
   }
 
  private:

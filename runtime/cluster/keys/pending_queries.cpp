@@ -246,6 +246,23 @@ store_response find_due_keys(sql_connection& connection, const store_request& se
   return page;
 }
 
+store_response find_watches(sql_connection& connection, const store_request& search) {
+  work_cursor last = work_cursor::decode(search.value);
+  store::prefer_index_order(connection);
+  const std::array<store::sql_value, 3> values{last.row, last.lease, pending_page_rows};
+  store_response page;
+  connection.for_each_row(
+      concat({"SELECT key, lease, value FROM troupe_values WHERE ", store::is_watch_row,
+              " AND (key, lease) > ($1, $2) AND key >= $1 AND lease LIKE '%:%'",
+              " ORDER BY key, lease LIMIT $3"}),
+      values, [&](const std::vector<std::string>& row) {
+        last = {"", row.at(1), row.at(0)};
+        page.watches.push_back(row.at(2));
+      });
+  if (std::ssize(page.watches) == pending_page_rows) page.value = last.encode();
+  return page;
+}
+
 // Only a send in the row of its key can have left.
 std::set<std::string> find_addressed_keys(sql_connection& connection,
                                           const std::set<std::string>& leases) {

@@ -68,6 +68,9 @@ bool drop_without_owner(store::sql_connection& connection, const pending_entry& 
 [[nodiscard]] std::set<std::string> find_addressed_keys(store::sql_connection& connection,
                                                         const std::set<std::string>& leases);
 
+/// Executes `find_watches`.
+[[nodiscard]] store_response find_watches(store::sql_connection& connection,
+                                          const store_request& search);
 /// Executes `find_due_keys`.
 [[nodiscard]] store_response find_due_keys(store::sql_connection& connection,
                                            const store_request& search);

@@ -51,8 +51,9 @@ std::uint64_t latest_fencing(store::sql_connection& connection, const std::strin
 }
 
 // A key may have millions of other rows.
-constexpr auto rows_of_claim = std::to_array<std::string_view>(
-    {"key IN ('state', 'timers', 'requests')", page_rows, large_page_rows});
+constexpr auto rows_of_claim =
+    std::to_array<std::string_view>({"key IN ('state', 'timers', 'requests')", page_rows,
+                                     large_page_rows, "key BETWEEN 'watches/0' AND 'watches/2'"});
 
 std::vector<store_response> claim_keys(store::sql_connection& connection,
                                        std::span<const store_request> claims,
@@ -123,8 +124,10 @@ result<store_response> execute_in(store::database& pool, const store_request& re
         break;
       case action::read_fencing: response.fencing = latest_fencing(connection, term.name); break;
       case action::find_due_keys:
+      case action::find_watches:
         connection.begin_snapshot();
-        response = find_due_keys(connection, request);
+        response = (request.kind == action::find_watches ? find_watches : find_due_keys)(connection,
+                                                                                         request);
         connection.execute_script("COMMIT");
         break;
       case action::sweep_keys: return sweep_keys(connection, request);

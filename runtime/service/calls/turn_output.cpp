@@ -42,6 +42,7 @@ std::shared_ptr<turn_output> turn_output::take() {
   taken->gate = gate;
   taken->version = version;
   taken->has_watch = has_watch;
+  taken->watch_changes.swap(watch_changes);
   return taken;
 }
 
@@ -49,7 +50,7 @@ void turn_output::clear() {
   if (!held.empty()) held.end(&undone_request());
   gate.reset();
   has_waited = nullptr;
-  has_watch = false;
+  if (std::exchange(has_watch, false)) watch_changes.clear();
 }
 
 void turn_output::release_for_wait() {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #include "runtime/service/calls/output_gate.hpp"
 
@@ -42,6 +43,7 @@ struct turn_output {
   void confirm() { std::ignore = gate->decide(std::exchange(reserved, 0), true); }
 
   effect_list held;
+  std::vector<std::shared_ptr<void>> watch_changes;  // that the cluster commits with the state
   std::shared_ptr<output_gate> gate;  // of a stored entity
   std::uint64_t version = 0;          // that the handler has begun with, if that may be uncommitted
   output_gate::ticket reserved = 0;

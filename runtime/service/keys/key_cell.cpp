@@ -140,20 +140,25 @@ std::shared_ptr<service_client> entity_cell::client_of_key(std::optional<std::st
 
 std::shared_ptr<service_client> entity_cell::by_routing_key() const { return client_of_key(name); }
 
-error entity_cell::watch_key(const std::shared_ptr<service_client>& watcher, const any_value& notice) {
-  if (is_output_held()) return hold_watch(*this, watcher, notice);
+error entity_cell::watch_key(const std::shared_ptr<service_client>& watcher,
+                             const any_value& notice) {
   if (const actor_network* const cluster = is_spawned ? keys().cluster() : nullptr) {
     if (std::optional<error> outcome = cluster->watch(*this, watcher, notice))
       return *std::move(outcome);
   }
+  if (is_output_held()) return hold_watch(*this, watcher, notice);
   return keys().watches().add(*this, watcher, notice, false);
 }
 
 void entity_cell::unwatch_key(const std::shared_ptr<service_client>& watcher) {
-  if (is_output_held()) return hold_unwatch(*this, watcher);
   if (const actor_network* const cluster = is_spawned ? keys().cluster() : nullptr)
     cluster->unwatch(*this, watcher);
-  key_watches::cancel(*this, *watcher);
+  if (!is_output_held()) return key_watches::cancel(*this, *watcher);
+  std::ignore =
+      hold_effect(*this, [this, watcher](service_client& /*own*/) {  // It counts a failure.
+        key_watches::cancel(*this, *watcher);
+        return error();
+      });
 }
 
 std::shared_ptr<service_client> entity_cell::spawn(spawn_order& order) { return keys().spawn(order); }
