@@ -10,8 +10,8 @@ namespace troupe::chaos {
 program_node::program_node(std::uint32_t number, const simulated_environment& environment,
                            options settings, std::vector<module_definition> modules,
                            const std::string& name, cluster_surroundings& surroundings,
-                           std::function<void(detail::tracer&)> prepare_tracer)
-    : simulated_node(number, environment, {.settings = settings}),
+                           std::function<void(detail::tracer&)> prepare_tracer, duration clock_lead)
+    : simulated_node(number, environment, {.settings = settings, .clock_lead = clock_lead}),
       modules_(std::move(modules)),
       prepare_tracer_(std::move(prepare_tracer)),
       host_(std::make_shared<lasting_host>(number, environment.sim.system())),

@@ -18,7 +18,7 @@ class program_node final : public simulated_node {
   program_node(std::uint32_t number, const simulated_environment& environment, options settings,
                std::vector<module_definition> modules, const std::string& name,
                cluster_surroundings& surroundings,
-               std::function<void(detail::tracer&)> prepare_tracer);
+               std::function<void(detail::tracer&)> prepare_tracer, duration clock_lead);
 
   [[nodiscard]] group& services() noexcept { return services_; }
   [[nodiscard]] const std::shared_ptr<lasting_host>& host() const noexcept { return host_; }

@@ -9,13 +9,15 @@
 
 namespace troupe::chaos {
 
-void recent_spans::watch(detail::tracer& traces) {
+void recent_spans::watch(detail::tracer& traces, duration clock_lead) {
   constexpr std::size_t max_spans = 50'000;
   tracers_.push_back(traces.shared_from_this());
   traces.configure({.kind = tracing::sampler_kind::all}, 0);
-  traces.observe([spans = spans_](const tracing::span& ended) {
+  traces.observe([spans = spans_, clock_lead](const tracing::span& ended) {
     if (spans->size() == max_spans) spans->pop_front();
-    spans->push_back(ended);
+    tracing::span& kept = spans->emplace_back(ended);
+    kept.start -= clock_lead;
+    kept.end -= clock_lead;
   });
 }
 

@@ -14,8 +14,8 @@ namespace troupe::chaos {
 /// The latest spans of all nodes of a simulation, for the report of a violation.
 class recent_spans {
  public:
-  /// Switches the tracer of a node on, and keeps it for the sake of its operations.
-  void watch(detail::tracer& traces);
+  /// Switches the tracer of a node on, and keeps it for the sake of its operations. Its clock is ahead by `clock_lead`.
+  void watch(detail::tracer& traces, duration clock_lead);
   [[nodiscard]] std::string waterfall_of(const trace_id& trace) const;
 
  private:

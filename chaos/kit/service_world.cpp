@@ -33,6 +33,13 @@ chaos::fault_plan read_fault(const std::string& fault, const std::string& settin
   return std::move(read->faults.front());
 }
 
+// The members of a `cluster_simulation` stand for different hosts. Other nodes share a clock, because tests let them call
+// each other through handles, whose deadlines are times of that clock.
+duration clock_lead_of(const std::vector<module_definition>& modules, std::size_t earlier_nodes) {
+  if (!has_module(modules, "cluster") || !has_module(modules, "program")) return duration{0};
+  return std::chrono::days(static_cast<std::int64_t>(earlier_nodes));
+}
+
 // That rule covers open requests and held resources.
 bool checks_progress(const chaos::rule_watch* watch) {
   return watch != nullptr && !watch->chosen().without.contains("progress");
@@ -66,12 +73,13 @@ chaos::program_node& service_world::start_node(const std::string& name,
   if (has_node(name)) {
     throw std::logic_error("the node '" + name + "' runs already: name its modules the first time");
   }
-  const auto prepare_tracer = [this, name](tracer& traces) {
+  const duration clock_lead = clock_lead_of(modules, named_.size());
+  const auto prepare_tracer = [this, name, clock_lead](tracer& traces) {
     traces.describe({.program = "simulation", .node = name});
-    if (options_.records_traces) spans_.watch(traces);
+    if (options_.records_traces) spans_.watch(traces, clock_lead);
   };
   auto& added = add_node<chaos::program_node>(options_.settings, modules, name, surroundings_,
-                                              prepare_tracer);
+                                              prepare_tracer, clock_lead);
   added.copy_log = [sink = log_sink_, name](log_level level, std::string_view event,
                                             std::span<const log_field> fields) {
     if (!*sink || !(*sink)->wants(level)) return;

@@ -101,7 +101,8 @@ node_core::node_core(options settings, const std::vector<module_factory>& module
   // Actors refer to their metrics without owning the registry.
   tree_.keep_for_actors(telemetry_.metrics);
   parts_.is_simulated = hooks.simulated.has_value();
-  parts_.simulated_epoch = simulated_store::epoch;
+  if (hooks.simulated)
+    parts_.simulated_epoch = simulated_store::epoch - hooks.simulated->clock_lead;
   parts_.outside = tree_.surroundings().outside;
   if (!hooks.simulated && !order_of_this_process()) {
     report_fatal_signals(parts_.settings.log);

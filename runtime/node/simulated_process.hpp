@@ -56,7 +56,7 @@ class simulated_links : public interface {
 /// The clock and the faults of the database of a simulated node.
 class simulated_store : public interface {
  public:
-  /// A simulated `time_point` plus this is the time since 1970.
+  /// A time of the simulation's own clock plus this is the time since 1970.
   static constexpr duration epoch = std::chrono::years(50);
 
   /// The clock of the database.
@@ -90,6 +90,7 @@ struct simulated_process {
   simulated_services surroundings = {};
   std::function<void(tracer&)> prepare_tracer =
       {};  // before the modules are constructed; may be empty
+  duration clock_lead{0};  // by which its monotonic clock has begun ahead of the simulation's
 };
 
 }  // namespace troupe::detail

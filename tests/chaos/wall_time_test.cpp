@@ -72,6 +72,14 @@ class the_clocks_of_members : public testing::Test {
                               }};
 };
 
+TEST_F(the_clocks_of_members, differ_in_their_monotonic_times_as_those_of_hosts_do) {
+  const reading first = read("n1");
+  const reading second = read("n2");
+  EXPECT_GT(second.monotonic - first.monotonic, 23h);
+  EXPECT_GT(read("n3").monotonic - second.monotonic, 23h);
+  EXPECT_LT(std::chrono::abs(second.wall - first.wall), 100ms);
+}
+
 TEST_F(the_clocks_of_members, show_one_wall_time_also_if_a_host_starts_with_a_wrong_one) {
   world_.inject("clock_step", "target: 'n2/*', by: 1h, from: 1s, lasts: 1min");
   world_.inject("node_crash", "target: 'n2/*', from: 2s, down: 1s");

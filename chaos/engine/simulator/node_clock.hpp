@@ -7,14 +7,15 @@
 
 namespace troupe::chaos {
 
-/// The clock of one simulated node. It can run fast or slow and jump ahead. It is also ahead of the
+/// The clock of one simulated node. It can begin ahead, run fast or slow, and jump. It is also ahead of the
 /// common time by what the running handler has computed.
 class node_clock final : public simulated_clock, public clock_controls {
  public:
-  explicit node_clock(const simulation& simulation)
+  explicit node_clock(const simulation& simulation, duration lead = {})
       : simulation_(simulation),
         last_rate_change_(simulation.now()),
-        shown_at_rate_change_(simulation.now()) {}
+        shown_at_rate_change_(simulation.now() + lead),
+        is_exact_(lead == duration{0}) {}
 
   [[nodiscard]] time_point at(time_point system_time) const override {
     return scaled(system_time) + simulation_.computed();
@@ -49,7 +50,7 @@ class node_clock final : public simulated_clock, public clock_controls {
   time_point last_rate_change_;      // common time at which the rate was set
   time_point shown_at_rate_change_;  // what this clock showed at that time
   double rate_ = 1;
-  bool is_exact_ = true;
+  bool is_exact_;
 };
 
 }  // namespace troupe::chaos

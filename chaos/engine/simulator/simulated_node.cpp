@@ -18,7 +18,7 @@ simulated_node::simulated_node(std::uint32_t number, const simulated_environment
     : environment_(environment),
       number_(number),
       setup_(std::move(chosen)),
-      clock_(std::make_shared<node_clock>(environment.sim)),
+      clock_(std::make_shared<node_clock>(environment.sim, setup_.clock_lead)),
       disk_(std::make_shared<modelled_disk>(environment.sim, setup_.settings.log.waiting_lines)),
       thread_(
           std::make_shared<simulated_thread>(environment.sim, number, clock_, setup_.caller_waits)),
@@ -58,7 +58,8 @@ void simulated_node::start_core() {
                                                           .thread_time = thread_,
                                                           .boot = 1000 * start_number + number_,
                                                           .start_server = port_.server_factory(),
-                                                          .work = work_}});
+                                                          .work = work_,
+                                                          .clock_lead = setup_.clock_lead}});
     const auto& root = core_->tree().root();
     sim.assign(root.id(), number_);
     root->attach_functor(

@@ -34,6 +34,7 @@ class simulated_node : public node_controls {
     options settings;
     duration start_time{0};  // from the start of the node until it is up
     simulated_thread::caller_waits caller_waits = simulated_thread::caller_waits::let_time_pass;
+    duration clock_lead{0};  // see `simulated_process`
   };
 
   simulated_node(std::uint32_t number, const simulated_environment& environment, setup chosen);

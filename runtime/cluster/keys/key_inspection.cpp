@@ -64,6 +64,8 @@ error add_dead_letters(const durable_store& shared, detail::background_work& fou
 
 result<detail::background_work> inspect_keys(const cluster_hub& hub) {
   detail::background_work found;
+  // What is found has the times of the simulation's own clock.
+  const duration lead = detail::simulated_store::epoch - hub.host->parts().simulated_epoch;
   const time_point now = hub.host->now();
   const auto desired = hub.desired.get();
   for (const auto& named : desired->services) {
@@ -71,6 +73,7 @@ result<detail::background_work> inspect_keys(const cluster_hub& hub) {
     named.second->keys->inspect(
         [&](const detail::entity_cell& key) { add_timers_in_memory(named.first, key, now, found); });
   }
+  if (found.next_timer != time_point::max()) found.next_timer -= lead;
   const auto rows = hub.store.query(R"(SELECT lease, value FROM troupe_values
       WHERE key = 'timers' AND lease LIKE '%:%' AND length(value) > 0)",
                                     {});
@@ -79,7 +82,7 @@ result<detail::background_work> inspect_keys(const cluster_hub& hub) {
     wire::KeyTimers stored;
     if (!stored.ParseFromString(row.at(1)))
       return error{errc::internal, "the timers of a key are damaged"};
-    add_stored_work(row.at(0), stored, now, found);
+    add_stored_work(row.at(0), stored, now - lead, found);
   }
   if (error problem = add_dead_letters(hub.store, found)) return problem;
   // Keys stay for the window of their idempotency keys, which is longer than a run.
