@@ -259,11 +259,12 @@ void drawn_actors::send_from_outside(std::uint32_t count) {
 
 namespace {
 
-// The drawn services, whose names are letters, may lose messages too, such as timers that they reject. So do families.
+// The drawn services, whose names are letters, may lose messages too, such as timers that they reject. So do families and ledgers.
 double losses_of_actors(const prometheus::ClientMetric& series) {
   const auto names_service = [](const prometheus::ClientMetric::Label& label) {
     const std::string_view name = std::string_view(label.value).substr(label.value.rfind('/') + 1);
-    return label.name == "receiver" && (name.size() == 1 || name.starts_with("family"));
+    return label.name == "receiver" &&
+           (name.size() == 1 || name.starts_with("family") || name.starts_with("ledger"));
   };
   return std::ranges::any_of(series.label, names_service) ? 0 : series.counter.value;
 }

@@ -27,7 +27,7 @@ void erase_at(Values& values, std::size_t index) {
 
 bool is_complete(const program& smaller) {
   const std::vector<std::size_t> used = smaller.used_operations();
-  return (!used.empty() || smaller.actors || smaller.families) &&
+  return (!used.empty() || smaller.actors || smaller.families || smaller.ledgers) &&
          std::ranges::all_of(smaller.troubles, [&](const trouble_plan& trouble) {
            return (!trouble.has_target() || std::ranges::count(used, trouble.target) > 0) &&
                   (!trouble.is_caller() || std::ranges::count(used, trouble.root) > 0);
@@ -47,10 +47,12 @@ std::vector<std::optional<actor_plan>> smaller_actors(const std::optional<actor_
   return variants;
 }
 
-std::vector<std::optional<family_plan>> smaller_families(const std::optional<family_plan>& plan) {
+/// For families and ledgers.
+template <class Plan>
+std::vector<std::optional<Plan>> smaller_plans(const std::optional<Plan>& plan) {
   if (!plan) return {};
-  std::vector<std::optional<family_plan>> variants(1);
-  const auto next = [&]() -> family_plan& { return variants.emplace_back().emplace(*plan); };
+  std::vector<std::optional<Plan>> variants(1);
+  const auto next = [&]() -> Plan& { return variants.emplace_back().emplace(*plan); };
   next().service.options.clear();
   next().has_hooks = false;
   for (std::size_t index = 0; index < plan->actions.size(); ++index)
@@ -66,7 +68,8 @@ std::vector<program> variants_of(const program& failing) {
     erase_at(next().troubles, index);
   for (std::size_t index = 0; index < failing.loads.size(); ++index) erase_at(next().loads, index);
   for (const auto& smaller : smaller_actors(failing.actors)) next().actors = smaller;
-  for (const auto& smaller : smaller_families(failing.families)) next().families = smaller;
+  for (const auto& smaller : smaller_plans(failing.families)) next().families = smaller;
+  for (const auto& smaller : smaller_plans(failing.ledgers)) next().ledgers = smaller;
   for (std::uint32_t nodes = 1; nodes < failing.nodes; ++nodes) next().nodes = nodes;
   for (const std::size_t used : failing.used_operations()) {
     for (std::size_t index = 0; index < failing.operations[used].children.size(); ++index)

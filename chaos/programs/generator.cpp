@@ -75,6 +75,19 @@ class program_generator {
     return std::move(drawn_);
   }
 
+  [[nodiscard]] program with_ledgers(program rest) {
+    using enum service_kind;
+    if (!random_.chance(0.5)) return rest;
+    ledger_plan& plan = rest.ledgers.emplace();
+    plan.service.kind = any_of({local, keyed, stored, stored});
+    plan.has_hooks = random_.chance(0.5);
+    if (random_.chance(0.5)) draw_commit_options(plan.service, random_);
+    for (std::size_t index = 0; index < ledger_action_names.size(); ++index) {
+      if (random_.chance(0.7)) plan.actions.push_back(static_cast<ledger_action>(index));
+    }
+    return rest;
+  }
+
   [[nodiscard]] program with_commit_options(program rest) {
     for (service_plan& plan : rest.services) {
       if (random_.chance(0.5)) draw_commit_options(plan, random_);
@@ -349,7 +362,9 @@ program draw_program(std::uint64_t seed) {
   if (seed >= first_with_store_faults) drawn = generator.with_store_fault(std::move(drawn));
   if (seed >= first_with_families) drawn = generator.with_families(std::move(drawn));
   if (seed >= first_with_commit_options) drawn = generator.with_commit_options(std::move(drawn));
-  return generator.with_idempotence(std::move(drawn));
+  drawn = generator.with_idempotence(std::move(drawn));
+  if (seed >= first_with_ledgers) drawn = generator.with_ledgers(std::move(drawn));
+  return drawn;
 }
 
 program draw_program_without_actors(std::uint64_t seed) {

@@ -96,6 +96,23 @@ std::string describe_families(const family_plan& plan) {
   return text + '\n';
 }
 
+std::string describe_ledgers(const ledger_plan& plan) {
+  std::string text = fmt::format("  ledgers: {}, {} a start hook", describe_service(plan.service),
+                                 plan.has_hooks ? "with" : "without");
+  for (const ledger_action step : plan.actions)
+    text += fmt::format(", {}", name_in(ledger_action_names, step));
+  return text + '\n';
+}
+
+void add_features(const ledger_plan& plan, std::set<std::string>& words) {
+  const auto add = [&](std::string_view detail) {
+    words.insert(fmt::format("ledgers:{}", detail));
+  };
+  add(name_in(service_kind_names, plan.service.kind));
+  if (plan.has_hooks) add("hook");
+  for (const ledger_action step : plan.actions) add(name_in(ledger_action_names, step));
+}
+
 void add_features(const family_plan& plan, std::set<std::string>& words) {
   const auto add = [&](std::string_view detail) {
     words.insert(fmt::format("families:{}", detail));
@@ -201,6 +218,7 @@ std::string describe(const program& drawn) {
   }
   if (drawn.actors) text += describe_actors(*drawn.actors);
   if (drawn.families) text += describe_families(*drawn.families);
+  if (drawn.ledgers) text += describe_ledgers(*drawn.ledgers);
   for (std::size_t number = 0; const load_plan& load : drawn.loads) {
     text += fmt::format("  load {}: {:.3g} calls a second with {} keys{}\n{}", ++number, load.rate,
                         load.keys, load.retries ? " and retries" : "",
@@ -231,6 +249,7 @@ std::set<std::string> features_of(const program& drawn) {
   for (const trouble_plan& trouble : drawn.troubles) add_features(drawn, trouble, words);
   if (drawn.actors) add_features(*drawn.actors, words);
   if (drawn.families) add_features(*drawn.families, words);
+  if (drawn.ledgers) add_features(*drawn.ledgers, words);
   return words;
 }
 

@@ -186,6 +186,27 @@ struct family_plan {
   std::vector<life_action> actions = {};
 };
 
+/// What a ledger does for one request. Each also adds the request to its state.
+enum class ledger_action : std::uint8_t {
+  tell,    // It sends to a witness.
+  spawn,   // a child, which is a witness
+  ask,     // It awaits calls of a witness, and then tells it.
+  refuse,  // It tells, and returns an error.
+  crash,   // It tells, and throws.
+  watch,   // a worker, which later sends its results and ends
+  alarm,   // It sets a timer for a time of the wall clock.
+  retry    // The request has an idempotency key, and comes again later.
+};
+inline constexpr std::array ledger_action_names{"tell",  "spawn", "ask",   "refuse",
+                                                "crash", "watch", "alarm", "retry"};
+
+/// Entities with `save` beside the other services, whose requests must take effect as a whole.
+struct ledger_plan {
+  service_plan service = {service_kind::local};
+  bool has_hooks = false;
+  std::vector<ledger_action> actions = {};
+};
+
 struct program {
   std::uint64_t seed = 0;
   std::uint32_t nodes = 1;
@@ -195,6 +216,7 @@ struct program {
   std::vector<trouble_plan> troubles = {};
   std::optional<actor_plan> actors = {};
   std::optional<family_plan> families = {};
+  std::optional<ledger_plan> ledgers = {};
 
   [[nodiscard]] service_kind kind_of(const operation& handled) const {
     return services.at(handled.service).kind;

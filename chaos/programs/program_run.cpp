@@ -9,6 +9,7 @@
 #include "chaos/programs/callers.hpp"
 #include "chaos/programs/drawn_actors.hpp"
 #include "chaos/programs/drawn_families.hpp"
+#include "chaos/programs/drawn_ledgers.hpp"
 #include "chaos/programs/installation.hpp"
 #include "chaos/programs/option_table.hpp"
 
@@ -30,6 +31,7 @@ class program_run {
   [[nodiscard]] simulation_report play() {
     if (played_.actors) actors_.emplace(*world_, played_, *played_.actors);
     if (played_.families) families_.emplace(*world_, played_, *played_.families);
+    if (played_.ledgers) ledgers_.emplace(*world_, played_, *played_.ledgers);
     start_nodes();
     for (const load_plan& load : played_.loads) callers_.add_load(load);
     duration end = 10s;
@@ -59,6 +61,7 @@ class program_run {
       world_->violate("conservation: " + run_.book.early_timer());
     if (actors_) actors_->settle();
     if (families_) families_->settle();
+    if (ledgers_) ledgers_->settle();
   }
 
   [[nodiscard]] cluster_simulation::installer release(const trouble_plan* lacking) {
@@ -67,6 +70,7 @@ class program_run {
                       cluster);
       if (actors_) actors_->install(node, cluster);
       if (families_) families_->install(node, cluster.view().self);
+      if (ledgers_) ledgers_->install(node, cluster);
     };
   }
 
@@ -190,6 +194,7 @@ class program_run {
   drawn_callers callers_{*world_, run_};
   std::optional<drawn_actors> actors_;
   std::optional<drawn_families> families_;
+  std::optional<drawn_ledgers> ledgers_;
   error read_error_;
 };
 

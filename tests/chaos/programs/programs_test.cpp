@@ -6,6 +6,7 @@
 
 #include "chaos/programs/drawn_actors.hpp"
 #include "chaos/programs/drawn_families.hpp"
+#include "chaos/programs/effect_book.hpp"
 #include "chaos/programs/findings.hpp"
 #include "chaos/programs/generator.hpp"
 #include "chaos/programs/program_run.hpp"
@@ -18,8 +19,8 @@ std::set<std::string> all_drawn_features() {
   std::set<std::string> features;
   for (std::uint64_t seed = 1; seed <= 5000; ++seed)
     features.merge(features_of(draw_program(seed)));
-  for (const std::uint64_t first :
-       {first_with_families, first_with_commit_options, first_with_idempotence}) {
+  for (const std::uint64_t first : {first_with_families, first_with_commit_options,
+                                    first_with_idempotence, first_with_ledgers}) {
     for (std::uint64_t seed = first; seed < first + 100; ++seed)
       features.merge(features_of(draw_program(seed)));
   }
@@ -94,6 +95,8 @@ TEST(drawn_programs, have_each_kind_of_service_route_and_trouble) {
   expect_all(life_action_names, "families:");
   expect_all(failure_action_names, "families:");
   expect_all(std::array{"hooks"}, "families:");
+  expect_all(ledger_action_names, "ledgers:");
+  expect_all(std::array{"hook", "local", "keyed", "stored"}, "ledgers:");
   expect_all(
       std::array{"plain", "remote", "singleton", "local", "keyed", "stored", "saved", "unsaved"},
       "actors:");
@@ -238,6 +241,65 @@ TEST(drawn_programs, keep_the_rules_with_all_that_families_do) {
     for (std::size_t index = 0; index < life_action_names.size(); ++index)
       plan.actions.push_back(static_cast<life_action>(index));
     const program played{.seed = seed, .families = plan};
+    EXPECT_EQ(play_program(played).violations, std::vector<std::string>()) << describe(played);
+  }
+}
+
+class the_rules_of_ledgers : public testing::Test {
+ protected:
+  std::string broken_;
+  effect_book book_{{.keeps_state = true, .keeps_sends = true, .applies_once = true},
+                    [this](const std::string& text) { broken_ = text; }};
+  const std::size_t request_ = book_.issue("a");
+};
+
+TEST_F(the_rules_of_ledgers, find_an_effect_of_a_failed_run) {
+  const std::size_t failed = book_.begin_run(request_);
+  const std::size_t repeated = book_.begin_run(request_);
+  book_.succeed(repeated);
+  book_.witness(repeated);
+  EXPECT_EQ(broken_, "");
+  book_.witness(failed);
+  EXPECT_EQ(broken_, "effects: request 0 of a has had an effect without a success");
+}
+
+TEST_F(the_rules_of_ledgers, find_an_effect_without_its_commit) {
+  const std::size_t run = book_.begin_run(request_);
+  book_.succeed(run);
+  book_.witness(run);
+  book_.settle("a", {});
+  EXPECT_EQ(broken_, "effects: request 0 of a has had an effect, and is not in the state");
+}
+
+TEST_F(the_rules_of_ledgers, find_a_lost_watch) {
+  const std::size_t notice = book_.issue_notice(request_);
+  book_.confirm(request_);
+  book_.end_worker(notice);
+  book_.settle("a", {request_});
+  EXPECT_EQ(broken_, "watch: request 0 of a has lost its termination message");
+}
+
+TEST_F(the_rules_of_ledgers, find_a_termination_message_before_the_last_send) {
+  const std::size_t notice = book_.issue_notice(request_);
+  const std::size_t last = book_.issue_result(notice);
+  book_.confirm(request_);
+  book_.settle("a", {request_, notice, last});
+  EXPECT_EQ(broken_, "watch: request 0 of a has got its termination message before the last send");
+}
+
+TEST_F(the_rules_of_ledgers, find_a_request_that_was_applied_twice) {
+  book_.settle("a", {request_, request_});
+  EXPECT_EQ(broken_, "conservation: request 0 of a is in the state twice");
+}
+
+TEST(drawn_programs, keep_the_rules_with_all_that_ledgers_do) {
+  using enum service_kind;
+  for (std::uint64_t seed = 0; seed < 6; ++seed) {
+    ledger_plan plan{.service = {std::array{local, keyed, stored}.at(seed % 3)},
+                     .has_hooks = seed % 2 == 0};
+    for (std::size_t index = 0; index < ledger_action_names.size(); ++index)
+      plan.actions.push_back(static_cast<ledger_action>(index));
+    const program played{.seed = seed, .nodes = 2, .ledgers = plan};
     EXPECT_EQ(play_program(played).violations, std::vector<std::string>()) << describe(played);
   }
 }
