@@ -48,6 +48,7 @@ std::optional<wire::KeyHandover> key_handovers::read(const std::string& key, boo
     moved->set_state(*record.bytes);
     moved->set_timers(encode_work(service_, timers_to_wire(record.timers, parts_.context)));
     moved->set_life(record.life);
+    memory_->copy_requests(*moved, parts_.context.settings.message_limit_bytes / 4);
     if (!makes_room) return key_edit::none;
     displaced_.try_emplace(key, record);
     return key_edit::remove;

@@ -82,7 +82,7 @@ enum class key_edit : std::uint8_t {
   erase,    // as by its handler
   remove    // It goes on elsewhere.
 };
-/// It runs while the key is locked, and may use nothing of the `key_memory` but `with_admission`.
+/// It runs while the key is locked, and may use nothing of the `key_memory` but `with_admission` and the remembered requests.
 using key_editor = std::function<key_edit(key_record&)>;
 
 /// What messages have done to a key.
@@ -132,6 +132,9 @@ class key_memory : public interface {
   /// `nullopt` if it has no state.
   [[nodiscard]] virtual std::optional<std::uint64_t> version_of(const std::string& key) = 0;
   [[nodiscard]] virtual detail::key_timers timers_of(const std::string& key) = 0;
+  /// The requests that a key remembers move with it. Responses take at most half of `max_bytes`.
+  virtual void copy_requests(wire::KeyHandover& /*leaving*/, std::size_t /*max_bytes*/) {}
+  virtual void add_requests(const wire::KeyHandover& /*arriving*/) {}
   /// Without the stored ones.
   [[nodiscard]] virtual std::size_t size() = 0;
   /// `visit` must not use this object.

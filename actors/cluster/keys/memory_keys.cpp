@@ -342,6 +342,7 @@ wire::Reply memory_keys::adopt(wire::KeyHandover moved) {
               .version = moved.version(),
               .life = moved.life()};
     if (has_failed_timer(record.timers)) troubled_.insert(name);
+    memory_->add_requests(moved);
     return key_edit::replace;
   });
   if (!is_idle) decide(memory_->version_of(name).value_or(0), false);

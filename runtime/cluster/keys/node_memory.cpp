@@ -1,5 +1,7 @@
 #include "runtime/cluster/keys/node_memory.hpp"
 
+#include <ranges>
+
 #include "runtime/cluster/actors/arrived_call.hpp"
 #include "runtime/cluster/actors/cluster_watches.hpp"
 #include "runtime/cluster/keys/clustered_keys.hpp"
@@ -54,6 +56,35 @@ std::unique_ptr<wire::KeyHold> waiter_of(const key_request& call) {
   return remote != nullptr ? std::make_unique<wire::KeyHold>(*remote) : nullptr;
 }
 
+// One that lacks its response still does not run again.
+void write_requests(std::vector<detail::remembered_request> requests, time_point now,
+                    std::size_t max_bytes, wire::KeyHandover& leaving) {
+  constexpr std::size_t bytes_of_fields = 32;
+  std::size_t bytes = 0;
+  for (detail::remembered_request& each : requests | std::views::reverse) {
+    bytes += each.key.size() + bytes_of_fields;
+    if (bytes > max_bytes) return;
+    wire::KeyHandover::Request& written = *leaving.add_requests();
+    written.set_key(std::move(each.key));
+    written.set_hash(each.request_hash);
+    written.set_age_ms(static_cast<std::uint64_t>(std::max(duration{0}, now - each.arrival) /
+                                                  std::chrono::milliseconds(1)));
+    if (!each.encoded || bytes + each.encoded->size() > max_bytes / 2) continue;
+    bytes += each.encoded->size();
+    written.set_response(*std::move(each.encoded));
+  }
+}
+
+detail::remembered_request read_request(const wire::KeyHandover::Request& moved, time_point now) {
+  constexpr std::uint64_t max_age_ms =
+      detail::remembered_requests::max_age / std::chrono::milliseconds(1);
+  return {.key = moved.key(),
+          .request_hash = moved.hash(),
+          .arrival = now - std::chrono::milliseconds(std::min(moved.age_ms(), max_age_ms)),
+          .has_succeeded = true,
+          .encoded = moved.has_response() ? std::optional(moved.response()) : std::nullopt};
+}
+
 class node_memory final : public key_memory {
  public:
   node_memory(std::shared_ptr<stored_key_home> home, std::shared_ptr<const cluster_hub> hub,
@@ -98,7 +129,8 @@ class node_memory final : public key_memory {
   void clear(const std::string& key) override { detail::clear_key(*keys_, key); }
   [[nodiscard]] bool exists(const std::string& key) override {
     bool is_found = false;
-    detail::inspect_key(*keys_, key, [&](const entity_cell& cell) { is_found = !cell.is_stored(); });
+    detail::inspect_key(*keys_, key,
+                        [&](const entity_cell& cell) { is_found = !cell.is_stored(); });
     return is_found;
   }
   [[nodiscard]] std::optional<std::uint64_t> version_of(const std::string& key) override {
@@ -114,6 +146,14 @@ class node_memory final : public key_memory {
       if (cell.has_timers() && !cell.is_stored()) timers = cell.extras->timers;
     });
     return timers;
+  }
+  void copy_requests(wire::KeyHandover& leaving, std::size_t max_bytes) override {
+    write_requests(keys_->remembered().successes_of(leaving.key()), keys_->now(), max_bytes,
+                   leaving);
+  }
+  void add_requests(const wire::KeyHandover& arriving) override {
+    for (const wire::KeyHandover::Request& each : arriving.requests() | std::views::reverse)
+      keys_->remembered().add(arriving.key(), read_request(each, keys_->now()));
   }
   [[nodiscard]] std::size_t size() override { return keys_->lifecycle().alive(); }
 

@@ -148,12 +148,14 @@ void remembered_requests::forget(const std::string& entity, const remembered_req
   if (open != nullptr && !open->request.has_succeeded) std::ignore = remove(*open);
 }
 
-std::vector<remembered_request> remembered_requests::all_of(const std::string& entity) const {
+std::vector<remembered_request> remembered_requests::successes_of(const std::string& entity) const {
   std::vector<remembered_request> found;
   const std::scoped_lock hold(lock_);
   const auto own = entities_.find(entity);
   if (own == entities_.end()) return found;
-  for (const entry* const each : own->second.by_age) found.push_back(each->request);
+  for (const entry* const each : own->second.by_age) {
+    if (each->request.has_succeeded) found.emplace_back(each->request).response = nullptr;
+  }
   return found;
 }
 

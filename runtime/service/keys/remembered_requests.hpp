@@ -63,8 +63,8 @@ class remembered_requests {
   /// For one that was added, and has failed.
   void forget(const std::string& entity, const remembered_request& request);
 
-  /// The requests of an entity that moves, the oldest first. Its new node adds them.
-  [[nodiscard]] std::vector<remembered_request> all_of(const std::string& entity) const;
+  /// For an entity that moves, the oldest first. They have only `encoded` responses.
+  [[nodiscard]] std::vector<remembered_request> successes_of(const std::string& entity) const;
 
  private:
   struct entry;
