@@ -154,6 +154,7 @@ class scripted_test : public testing::TestWithParam<home> {
 inline std::string name_of(const testing::TestParamInfo<home>& info) {
   return std::vector{"node", "cluster", "store", "pipelined"}[static_cast<std::size_t>(info.param)];
 }
-inline const auto all_homes = testing::Values(home::node, home::cluster, home::store, home::pipelined);
+inline const auto all_homes =
+    testing::Values(home::node, home::cluster, home::store, home::pipelined);
 
 }  // namespace troupe::test::scripted

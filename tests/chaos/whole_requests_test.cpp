@@ -174,7 +174,8 @@ TEST_P(a_request_with_save, keeps_a_new_entity_whose_constructor_makes_an_id) {
   EXPECT_EQ(balance(), id);
 }
 
-TEST_P(a_request_with_save, keeps_new_entities_once_a_coarse_clock_in_their_constructor_has_ticked) {
+TEST_P(a_request_with_save,
+       keeps_new_entities_once_a_coarse_clock_in_their_constructor_has_ticked) {
   int seconds = 1;
   make_balance_ = [&] { return seconds; };
   start(1, 0, {.max_keys = is_stored() ? 1U : 10U});
@@ -197,7 +198,8 @@ TEST_P(a_stored_request, sends_nothing_before_its_commit) {
   world_.at(3s, [&] { key().send(with_value<command>("")); });
   world_.at(4500ms, [&] { key().call(with_value<command>(""), 5s, [](const auto&) {}); });
   world_.at(11s, [&] { EXPECT_EQ(seen_.received, std::vector{1}); });
-  world_.require("no send lacks its change", [&] { return std::ssize(seen_.received) <= balance(); });
+  world_.require("no send lacks its change",
+                 [&] { return std::ssize(seen_.received) <= balance(); });
   EXPECT_TRUE(world_.run(30s).passed());
 }
 

@@ -32,7 +32,7 @@ class watched_lives {
   incoming_calls& incoming_;
   outgoing_calls::sender send_;
   std::unordered_map<std::uint64_t, wire::Life> recent_ends_;  // without their keys
-  std::deque<std::uint64_t> recent_lives_;  // the oldest first
+  std::deque<std::uint64_t> recent_lives_;                     // the oldest first
 };
 
 }  // namespace troupe::cluster

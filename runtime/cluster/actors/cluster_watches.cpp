@@ -199,7 +199,8 @@ class hub_access final : public detail::actor_network {
         address.key));
   }
 
-  [[nodiscard]] std::optional<error> watch(detail::entity_cell& watched, const shared_client& watcher,
+  [[nodiscard]] std::optional<error> watch(detail::entity_cell& watched,
+                                           const shared_client& watcher,
                                            const detail::any_value& notice) const override {
     const shared_hub hub = hub_for(watched, watcher);
     if (!hub) return std::nullopt;
@@ -290,8 +291,8 @@ std::uint64_t mark_life(const shared_hub& hub, detail::entity_cell& cell, std::u
   if (!cell.is_alive && !cell.is_busy()) await_first_message(cell);
   detail::life_mark& mark = detail::key_watches::add_mark(cell);
   mark.life = new_life;
-  mark.report_end = [weak = std::weak_ptr(hub)](const detail::entity_cell& actor, std::uint64_t life,
-                                                const detail::key_end& end) {
+  mark.report_end = [weak = std::weak_ptr(hub)](const detail::entity_cell& actor,
+                                                std::uint64_t life, const detail::key_end& end) {
     const shared_hub alive = weak.lock();
     if (!alive || (!actor.is_spawned && end.reason == end_reason::node_gone)) return;
     wire::Life ended;

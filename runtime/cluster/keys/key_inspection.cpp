@@ -70,8 +70,9 @@ result<detail::background_work> inspect_keys(const cluster_hub& hub) {
   const auto desired = hub.desired.get();
   for (const auto& named : desired->services) {
     if (!named.second->keys) continue;
-    named.second->keys->inspect(
-        [&](const detail::entity_cell& key) { add_timers_in_memory(named.first, key, now, found); });
+    named.second->keys->inspect([&](const detail::entity_cell& key) {
+      add_timers_in_memory(named.first, key, now, found);
+    });
   }
   if (found.next_timer != time_point::max()) found.next_timer -= lead;
   const auto rows = hub.store.query(R"(SELECT lease, value FROM troupe_values

@@ -98,8 +98,8 @@ class node_loaded_key final : public loaded_key {
         committer_(std::make_shared<posting_committer>(home_->actor, stored)) {
     committer_->is_pipelined = home_->service->limits.pipelined_commits;
     run_in_turn(std::move(stored.done),
-                [committer = committer_,
-                 record = std::make_shared<key_record>(std::move(stored.record))](entity_cell& cell) {
+                [committer = committer_, record = std::make_shared<key_record>(
+                                             std::move(stored.record))](entity_cell& cell) {
                   if (committer->has_ended || !detail::begin_stored_key(cell, committer))
                     return false;
                   exchange_record(cell, *record);
@@ -153,11 +153,11 @@ class node_loaded_key final : public loaded_key {
                std::function<void()> done) override {
     for (const std::shared_ptr<detail::turn_output>& each : outputs) each->confirm();
     if (!committer_->gate.confirm(version)) return done();
-    home_->service->arrivals->run([gate = gate(), actor = home_->actor,
-                                   done = std::move(done)]() mutable {
-      gate->drain();
-      post_to(actor, {[done = std::move(done)](cluster_state&) { done(); }});
-    });
+    home_->service->arrivals->run(
+        [gate = gate(), actor = home_->actor, done = std::move(done)]() mutable {
+          gate->drain();
+          post_to(actor, {[done = std::move(done)](cluster_state&) { done(); }});
+        });
   }
 
  private:
@@ -165,7 +165,8 @@ class node_loaded_key final : public loaded_key {
     return {committer_, &committer_->gate};
   }
 
-  void run_in_turn(std::function<void(bool)> done, std::function<bool(entity_cell&)> command) const {
+  void run_in_turn(std::function<void(bool)> done,
+                   std::function<bool(entity_cell&)> command) const {
     detail::push_command(
         cell_,
         {[command = std::move(command),

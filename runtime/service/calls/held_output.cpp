@@ -77,7 +77,8 @@ std::shared_ptr<const key_lifetime> copy_of_awaiting_session() {
   const std::shared_ptr<watchdog> watch = client.host().watch();
   const watched_callback caller(watch.get(), request.deadline, std::move(done));
   output.held.add([receiver = client.shared_self(), request = std::move(request), caller = caller,
-                   watch, log, awaiting = copy_of_awaiting_session()](const error* problem) mutable {
+                   watch, log,
+                   awaiting = copy_of_awaiting_session()](const error* problem) mutable {
     watchdog::callback callback = caller.take();
     if (!callback) return;  // Its deadline has passed.
     if (problem != nullptr) return deliver_response(std::move(callback), *problem, log);
@@ -97,11 +98,11 @@ std::shared_ptr<const key_lifetime> copy_of_awaiting_session() {
     const output_scope outside(nullptr);
     return client.post(std::move(message), attributes, mode);
   }
-  return hold_effect(client, [message = std::move(message), attributes,
-                              mode](service_client& receiver) mutable {
-    std::ignore = receiver.post(std::move(message), attributes, mode);  // It counts its errors.
-    return error();
-  });
+  return hold_effect(
+      client, [message = std::move(message), attributes, mode](service_client& receiver) mutable {
+        std::ignore = receiver.post(std::move(message), attributes, mode);  // It counts its errors.
+        return error();
+      });
 }
 
 [[gnu::hot]] error hold_moved(hosted_client& client, void* message,
@@ -109,9 +110,8 @@ std::shared_ptr<const key_lifetime> copy_of_awaiting_session() {
                               const shared_attributes& attributes) {
   turn_output& output = *turn_output::of_thread;
   if (output.is_full()) return reject_effect(client);
-  auto* const send = ::new (blocks_of_thread.take(sizeof(held_send) + operations.bytes))
-      held_send{{&held_send::end_send}, client.shared_self(), attributes, &operations,
-                running_sender()};
+  auto* const send = ::new (blocks_of_thread.take(sizeof(held_send) + operations.bytes)) held_send{
+      {&held_send::end_send}, client.shared_self(), attributes, &operations, running_sender()};
   operations.move(message, send + 1);
   output.held.push(*send);
   return {};

@@ -44,8 +44,8 @@ struct turn_output {
 
   effect_list held;
   std::vector<std::shared_ptr<void>> watch_changes;  // that the cluster commits with the state
-  std::shared_ptr<output_gate> gate;  // of a stored entity
-  std::uint64_t version = 0;          // that the handler has begun with, if that may be uncommitted
+  std::shared_ptr<output_gate> gate;                 // of a stored entity
+  std::uint64_t version = 0;  // that the handler has begun with, if that may be uncommitted
   output_gate::ticket reserved = 0;
   std::atomic<bool>* has_waited = nullptr;  // of its request
   bool may_wait = false;                    // Its handler suspends or blocks.

@@ -19,7 +19,7 @@ struct stand_in_owner {
 }  // namespace
 
 result<std::weak_ptr<entity_cell>> watch_stand_in(entity_cell& watcher, const std::string& service,
-                                               const std::string& key, any_value notice) {
+                                                  const std::string& key, any_value notice) {
   local_keys& keys = watcher.keys();
   const std::shared_ptr<entity_cell> stand_in(
       std::make_unique<entity_cell>(keys, std::string(key), hash_of_key(key)).release(),

@@ -67,15 +67,13 @@ key_message& make_plain_send(const entity_cell& cell, const log_context& ids, vo
 /// The ids of the running handler, unless it has none or its sends are held.
 const log_context* ids_for_plain_send() noexcept {
   const running_call* const call = call_of_thread;
-  return call != nullptr && call->ids.request && !is_output_held()
-             ? &call->ids
-             : nullptr;
+  return call != nullptr && call->ids.request && !is_output_held() ? &call->ids : nullptr;
 }
 
 }  // namespace
 
 entity_cell::entity_cell(local_keys& keys, std::string&& its_name, std::uint32_t its_hash,
-                   bool was_spawned) noexcept
+                         bool was_spawned) noexcept
     : hosted_client(&keys), hash(its_hash), is_spawned(was_spawned), name(std::move(its_name)) {}
 
 // The keys may end with their last cell, whose remaining members do not need them.
@@ -93,8 +91,8 @@ error entity_cell::post(any_value&& message, const shared_attributes& attributes
 }
 
 [[gnu::hot, gnu::flatten]] error entity_cell::post_moved(void* message,
-                                                      const value_operations& operations,
-                                                      const shared_attributes& attributes) {
+                                                         const value_operations& operations,
+                                                         const shared_attributes& attributes) {
   const log_context* const ids = ids_for_plain_send();
   if (ids == nullptr || attributes) [[unlikely]] {
     if (is_output_held()) return hold_moved(*this, message, operations, attributes);
@@ -107,7 +105,7 @@ error entity_cell::post(any_value&& message, const shared_attributes& attributes
 }
 
 [[gnu::hot, gnu::flatten]] bool entity_cell::try_post(void* message,
-                                                   const value_operations& operations) {
+                                                      const value_operations& operations) {
   const log_context* const ids = ids_for_plain_send();
   if (ids == nullptr) return false;
   key_message& fresh = make_plain_send(*this, *ids, message, operations);
@@ -127,7 +125,7 @@ error entity_cell::try_send(outgoing_request& request, key_callback& done) {
 }
 
 [[gnu::hot]] std::shared_ptr<suspension::state> entity_cell::send_awaited(planned_call& call,
-                                                                       task_frame& frame) {
+                                                                          task_frame& frame) {
   const call_context& context = frame.context();
   if (keys().is_restricted() || call.attributes || !context.id() || is_output_held())
     return nullptr;
@@ -161,12 +159,16 @@ void entity_cell::unwatch_key(const std::shared_ptr<service_client>& watcher) {
       });
 }
 
-std::shared_ptr<service_client> entity_cell::spawn(spawn_order& order) { return keys().spawn(order); }
+std::shared_ptr<service_client> entity_cell::spawn(spawn_order& order) {
+  return keys().spawn(order);
+}
 
 service_address entity_cell::address() const { return keys().address(); }
 
 void entity_cell::count_rejection() { keys().parts().runners->count_rejection(); }
 
-std::shared_ptr<lost_messages> entity_cell::losses() const { return keys().parts().runners->losses(); }
+std::shared_ptr<lost_messages> entity_cell::losses() const {
+  return keys().parts().runners->losses();
+}
 
 }  // namespace troupe::detail

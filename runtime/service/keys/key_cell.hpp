@@ -41,7 +41,7 @@ struct key_extras {
   // See `key_permits::pause`. It is `time_point::max()` from the moment at which the key is to move until its first pause.
   time_point deadline_of_move = {};
   start_reason next_start = start_reason::restarted;  // for its next object, if it has bytes
-  std::uint32_t deferred_calls = 0;  // whose replies it keeps
+  std::uint32_t deferred_calls = 0;                   // whose replies it keeps
 };
 
 /// The place of a key in the schedule of its timers and its idle time.
@@ -74,7 +74,7 @@ enum class key_phase : std::uint8_t {
 class entity_cell final : public hosted_client, public std::enable_shared_from_this<entity_cell> {
  public:
   entity_cell(local_keys& keys, std::string&& its_name, std::uint32_t its_hash,
-           bool was_spawned = false) noexcept;
+              bool was_spawned = false) noexcept;
   ~entity_cell() override;
 
   [[nodiscard]] error post(any_value&& message, const shared_attributes& attributes,

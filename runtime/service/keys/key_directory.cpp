@@ -12,7 +12,7 @@ constexpr std::size_t min_buckets = 8;
 
 // A cell without references is about to remove itself, and may have a successor of its name already.
 inline std::shared_ptr<entity_cell> key_directory::shard::find(const std::string& name,
-                                                            std::uint32_t hash) {
+                                                               std::uint32_t hash) {
   for (entity_cell* cell = size == 0 ? nullptr : bucket(hash); cell != nullptr;
        cell = cell->next_in_bucket) {
     if (cell->hash != hash || cell->name != name) continue;

@@ -38,7 +38,7 @@ struct key_effects {
     std::vector<owned_message> commands;             // that have run
     std::vector<std::unique_ptr<key_extras>> ended;  // Their timers have messages of the program.
     watch_changes watches;
-    std::shared_ptr<entity_cell> parked;  // It may take its next step.
+    std::shared_ptr<entity_cell> parked;                // It may take its next step.
     std::vector<std::shared_ptr<entity_cell>> orphans;  // Their stored parent has left the memory.
     std::shared_ptr<turn> interrupted;
     time_point alarm = time_point::max();

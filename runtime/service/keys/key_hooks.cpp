@@ -90,8 +90,8 @@ std::optional<key_end> make_object(entity_cell& cell) try {
   return key_end::by_exception();
 }
 
-void run_end_hook(entity_cell& cell, const std::optional<std::string>& bytes, const actor_end& event,
-                  const std::shared_ptr<task_scope>& scope) try {
+void run_end_hook(entity_cell& cell, const std::optional<std::string>& bytes,
+                  const actor_end& event, const std::shared_ptr<task_scope>& scope) try {
   if (!cell.worker && bytes) {
     cell.worker = cell.keys().setup().runners.make(cell.name);
     object_of(cell).restore(*bytes);

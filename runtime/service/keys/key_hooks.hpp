@@ -14,8 +14,8 @@ namespace troupe::detail {
 [[nodiscard]] std::optional<key_end> make_object(entity_cell& cell);
 
 /// A key with `save` has lost its object after a failure, so one is restored from `bytes`.
-void run_end_hook(entity_cell& cell, const std::optional<std::string>& bytes, const actor_end& event,
-                  const std::shared_ptr<task_scope>& scope);
+void run_end_hook(entity_cell& cell, const std::optional<std::string>& bytes,
+                  const actor_end& event, const std::shared_ptr<task_scope>& scope);
 
 /// Logs the current exception of the constructor or of a hook.
 void log_exception(const local_keys& keys, const char* source);

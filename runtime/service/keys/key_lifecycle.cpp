@@ -184,8 +184,8 @@ bool key_lifecycle::retry_timer(entity_cell& cell, const error& problem, time_po
   return false;
 }
 
-std::shared_ptr<void> key_lifecycle::lend_to_lane(entity_cell& cell, const void* lane, time_point now,
-                                                  key_effects& effects) {
+std::shared_ptr<void> key_lifecycle::lend_to_lane(entity_cell& cell, const void* lane,
+                                                  time_point now, key_effects& effects) {
   cell.phase = key_phase::held;
   cell.extras->borrower = lane;
   cell.used = now;

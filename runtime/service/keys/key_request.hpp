@@ -63,7 +63,7 @@ struct key_request : keyed_request, mailbox_call, scheduled_item {
   key_callback done;  // empty if `is_awaited`
   any_value response;
   std::shared_ptr<const keyed_request> awaiting;  // the request of a key that waits for it
-  const quick_call* quick = nullptr;  // that it is the record of, until its response
+  const quick_call* quick = nullptr;              // that it is the record of, until its response
   std::unique_ptr<cancellation> on_cancel;
 
   // See `turn_output`.

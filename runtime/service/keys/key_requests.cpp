@@ -17,7 +17,8 @@ using progress = key_request::progress;
 error cancelled_call() { return {errc::cancelled, "the call was cancelled"}; }
 
 call_origin origin_of_send(message_kind kind) noexcept {
-  return {.source = kind >= message_kind::start ? call_origin::kind::timer : call_origin::kind::send};
+  return {.source =
+              kind >= message_kind::start ? call_origin::kind::timer : call_origin::kind::send};
 }
 
 /// For one in `lane_timing::mean_gap`. No simulation gets here, since it has no hot lanes.

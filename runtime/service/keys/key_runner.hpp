@@ -26,8 +26,8 @@ struct keyed_request : key_envelope {
 
 struct keyed_response {
   any_value response;
-  mutable key_state state;  // The key takes it.
-  any_value request = {};   // that it responds to
+  mutable key_state state;                          // The key takes it.
+  any_value request = {};                           // that it responds to
   std::optional<remembered_request> identity = {};  // It is remembered with the state.
 };
 

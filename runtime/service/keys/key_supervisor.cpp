@@ -69,7 +69,8 @@ inline void key_supervisor::check_class(const spawn_order& order) const {
 // No other thread knows the cell until its parent or the directory lists it.
 [[gnu::hot, gnu::flatten]] std::shared_ptr<entity_cell> key_supervisor::spawn(spawn_order& order) {
   check_class(order);
-  std::shared_ptr<entity_cell> parent = order.parent != nullptr ? parent_of(*order.parent) : nullptr;
+  std::shared_ptr<entity_cell> parent =
+      order.parent != nullptr ? parent_of(*order.parent) : nullptr;
   if (!has_spawned_.load(std::memory_order_relaxed)) has_spawned_ = true;
   std::string name = new_key_name(*keys_.host, spawned_mark);
   const std::uint32_t hash = hash_of_key(name);
@@ -132,7 +133,8 @@ inline void key_supervisor::check_class(const spawn_order& order) const {
   keys_.turns().apply(cell, effects);
 }
 
-std::shared_ptr<entity_cell> key_supervisor::closed_cell(std::string& name, std::uint32_t hash) const {
+std::shared_ptr<entity_cell> key_supervisor::closed_cell(std::string& name,
+                                                         std::uint32_t hash) const {
   const bool was_spawned =
       (has_spawned_ || !keys_.setup().runners.make) && has_mark(name, spawned_mark);
   if (!was_spawned && keys_.setup().runners.make) return nullptr;
@@ -209,8 +211,8 @@ void key_supervisor::stop(entity_cell& cell, const key_end& reason, key_effects&
   if (cell.life->suspended) effects.more().interrupted = std::move(cell.life->suspended);
 }
 
-[[gnu::noinline]] void key_supervisor::pause(entity_cell& cell, const key_end& reason, bool will_start,
-                                             key_effects& effects) {
+[[gnu::noinline]] void key_supervisor::pause(entity_cell& cell, const key_end& reason,
+                                             bool will_start, key_effects& effects) {
   key_life& life = cell.own_life();
   life.end = reason;
   life.is_counted = std::exchange(cell.is_alive, false);
@@ -227,7 +229,8 @@ inline void key_supervisor::close(entity_cell& cell, key_effects& effects) {
   if (cell.mailbox.first() != nullptr) keys_.turns().reject_all(cell, closure_of(cell), effects);
 }
 
-inline void key_supervisor::conclude(entity_cell& cell, const key_end& reason, key_effects& effects) {
+inline void key_supervisor::conclude(entity_cell& cell, const key_end& reason,
+                                     key_effects& effects) {
   keys_.lifecycle().release(cell, reason, effects);
   if (!cell.life) return;
   key_life& life = *cell.life;

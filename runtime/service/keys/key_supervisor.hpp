@@ -25,7 +25,8 @@ class key_supervisor {
 
   [[nodiscard]] std::shared_ptr<entity_cell> spawn(spawn_order& order);
   /// The cell for a name that no message may begin, or else null.
-  [[nodiscard]] std::shared_ptr<entity_cell> closed_cell(std::string& name, std::uint32_t hash) const;
+  [[nodiscard]] std::shared_ptr<entity_cell> closed_cell(std::string& name,
+                                                         std::uint32_t hash) const;
 
   /// Whether `end` must decide. Otherwise the object of the key may simply be dropped.
   [[nodiscard]] bool is_for(const entity_cell& cell) const noexcept {
@@ -44,7 +45,8 @@ class key_supervisor {
   static void note_suspension(entity_cell& cell, std::shared_ptr<turn> handler);
 
   /// Needs the lock.
-  [[nodiscard]] static std::vector<std::shared_ptr<entity_cell>> children_of(const entity_cell& cell);
+  [[nodiscard]] static std::vector<std::shared_ptr<entity_cell>> children_of(
+      const entity_cell& cell);
   /// Does not wait for their end.
   static void stop_children(const entity_cell& cell,
                             const std::vector<std::shared_ptr<entity_cell>>& children);

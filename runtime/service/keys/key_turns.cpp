@@ -300,7 +300,8 @@ error key_turns::find_room(entity_cell& cell, key_message& message, bool sender_
   if (!is_outside && !bounds_.has_room(cell.mailbox, message.kind, sender_waits))
     return overloaded_key("as many messages wait for the key or its service as may (max_messages)");
   if (message.kilobytes != 0 && !bounds_.has_room_for_bytes(cell.mailbox, sender_waits))
-    return overloaded_key("as many bytes wait for the key or its service as may (max_message_bytes)");
+    return overloaded_key(
+        "as many bytes wait for the key or its service as may (max_message_bytes)");
   if (!message.is_call()) return {};
   const key_request& call = call_of(message);
   const key_message* const place = overtaken_place(cell, message);
@@ -611,7 +612,8 @@ void key_turns::notify(key_effects& effects) {
   effects.ended_turn.reset();
   if (effects.rare) notify_rarely(*std::exchange(effects.rare, {}));
   if (effects.ended_actor) [[unlikely]]
-    key_supervisor::leave_parent(static_cast<entity_cell&>(*std::exchange(effects.ended_actor, {})));
+    key_supervisor::leave_parent(
+        static_cast<entity_cell&>(*std::exchange(effects.ended_actor, {})));
 }
 
 [[gnu::noinline]] void key_turns::notify_rarely(key_effects::rare_effects& effects) {

@@ -87,7 +87,8 @@ class key_turns {
   [[nodiscard]] bool accept_send_and_unlock(entity_cell& cell, key_message& message,
                                             bool sender_waits);
   [[nodiscard]] bool may_go_first(message_kind kind, const loop* near) const noexcept;
-  [[nodiscard]] bool try_begin(entity_cell& cell, key_message& message, bool goes_first, loop* near);
+  [[nodiscard]] bool try_begin(entity_cell& cell, key_message& message, bool goes_first,
+                               loop* near);
   void enqueue(entity_cell& cell, owned_message message, bool goes_first, key_effects& effects);
   [[nodiscard]] error check_turn(const entity_cell& cell, key_message& first, time_point now) const;
   void advance_and_unlock(entity_cell& cell);

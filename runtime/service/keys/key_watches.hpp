@@ -48,8 +48,8 @@ class key_watches {
       : count_(threads, max_watches), keys_(keys), max_watches_(max_watches) {}
 
   /// A key that does not exist has ended, unless it is new or `may_begin`.
-  [[nodiscard]] error add(entity_cell& cell, std::shared_ptr<service_client> watcher, any_value notice,
-                          bool may_begin);
+  [[nodiscard]] error add(entity_cell& cell, std::shared_ptr<service_client> watcher,
+                          any_value notice, bool may_begin);
   [[nodiscard]] static error link(entity_cell& first, entity_cell& second);
   /// The end of `cell` no longer ends `other`.
   static void unlink(const entity_cell& cell, const entity_cell& other);

@@ -180,7 +180,8 @@ inline void lane::run_key(entity_cell& cell) {
     if (is_quick_send<Saves>(cell, *first)) {
       fate = run_quick_send<Saves>(cell);
     } else {
-      fate = !Saves && needs_no_record(cell, *first) ? run_unrecorded(cell) : run_next_message(cell);
+      fate =
+          !Saves && needs_no_record(cell, *first) ? run_unrecorded(cell) : run_next_message(cell);
     }
     if (fate == key_fate::passed_on) return;
     first = cell.mailbox.first();
@@ -198,8 +199,8 @@ inline bool lane::suspends(const void* content) const {
 
 template <bool Saves>
 inline bool lane::is_quick_send(const entity_cell& cell, key_message& first) {
-  if (!skips_sends_ || first.kind != message_kind::send || first.attributes || first.kilobytes != 0 ||
-      (start_suspends_ && !cell.worker)) [[unlikely]]
+  if (!skips_sends_ || first.kind != message_kind::send || first.attributes ||
+      first.kilobytes != 0 || (start_suspends_ && !cell.worker)) [[unlikely]]
     return false;
   return (cell.is_alive || keys_.lifecycle().may_begin(cell, message_kind::send)) &&
          (!spans_.is_on() || !spans_.wants(first.ids.trace)) &&
@@ -381,8 +382,9 @@ inline owned_message lane::take_message(entity_cell& cell) {
 
 inline bool lane::may_skip_clock(const key_message& message, bool is_suspending) {
   if (!samples_ || !runs_in_place_ || options_.max_open != SIZE_MAX ||
-      (message.attributes && asks_for_router(*message.attributes)) || has_idempotency_key(message) ||
-      spans_.wants(message.ids.trace) || (is_suspending && !may_suspend(loop_.now())))
+      (message.attributes && asks_for_router(*message.attributes)) ||
+      has_idempotency_key(message) || spans_.wants(message.ids.trace) ||
+      (is_suspending && !may_suspend(loop_.now())))
     return false;
   if (!message.is_call())
     return is_suspending && message.kind == message_kind::send && timing_.skips_message();
@@ -393,8 +395,8 @@ inline bool lane::may_skip_clock(const key_message& message, bool is_suspending)
 
 inline lane::key_fate lane::run_message(entity_cell& cell, owned_message message, bool has_timers) {
   const bool starts = message->kind == message_kind::start;
-  const bool is_suspending = (start_suspends_ && (starts || !cell.worker)) ||
-                             (!starts && suspends(content_of(*message)));
+  const bool is_suspending =
+      (start_suspends_ && (starts || !cell.worker)) || (!starts && suspends(content_of(*message)));
   if (!may_skip_clock(*message, is_suspending))
     return run_timed_message(cell, std::move(message), is_suspending);
   if (!is_suspending) {
@@ -588,8 +590,9 @@ inline void lane::run_call(entity_cell& cell, key_request& call, time_point star
                         .origin = request->origin};
   const request_screen* const screen = setup_->screen.get();
   begun.take_over(request);
-  const result<fatal_mark> mark =
-      screen != nullptr && !request->is_start ? screen->check(job, seam_ != nullptr && is_poisoned(job)) : fatal_mark();
+  const result<fatal_mark> mark = screen != nullptr && !request->is_start
+                                      ? screen->check(job, seam_ != nullptr && is_poisoned(job))
+                                      : fatal_mark();
   if (!mark) return begun.crash(error_with_cause(mark.error()));
   begun.mark = *mark;
   const marked_scope marked(screen, *mark);

@@ -157,7 +157,8 @@ class alignas(2 * cache_line_bytes) lane {
   bool is_closed_ = false;
   // Its loop is hot, it is quick, it needs no permits, and nothing needs the time of each message.
   bool samples_ = false;
-  bool defers_records_ = false;  // Its loop is hot, it has no `save`, and nothing needs to see each message.
+  bool defers_records_ =
+      false;  // Its loop is hot, it has no `save`, and nothing needs to see each message.
   bool skips_sends_ = false;   // likewise, with `has_quick_sends_`
   bool runs_series_ = false;   // likewise, without `save`
   bool checks_sends_ = false;  // A plain send may suspend, or need a span.

@@ -185,9 +185,9 @@ time_point local_keys::tick() {
   next_tick_ = time_point::max();
   const time_point for_calls = has_waiting_calls_ ? time + max_wait_for_lane : time_point::max();
   const time_point for_turns = is_review_planned_ ? next_review_.load() : time_point::max();
-  std::ignore =
-      lower_next_tick(std::min({for_calls, for_turns, requests_.next_deadline(), permits_.next_due(),
-                                lifecycle_.next_alarm(), scheduler_->turns().next_due()}));
+  std::ignore = lower_next_tick(
+      std::min({for_calls, for_turns, requests_.next_deadline(), permits_.next_due(),
+                lifecycle_.next_alarm(), scheduler_->turns().next_due()}));
   return next_tick_;
 }
 

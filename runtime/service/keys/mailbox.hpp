@@ -12,11 +12,11 @@ namespace troupe::detail {
 
 enum class message_kind : std::uint8_t {
   send,
-  notice,   // a send that begins no key
+  notice,      // a send that begins no key
   quick_call,  // It waits like a send.
-  start,    // It only runs the start hook, and its content is the `actor_start`.
-  timer,    // It gets its content when its turn begins.
-  command,  // The cluster changes the key; see `key_command`.
+  start,       // It only runs the start hook, and its content is the `actor_start`.
+  timer,       // It gets its content when its turn begins.
+  command,     // The cluster changes the key; see `key_command`.
   outside_call,
   nested_call,
   admitted_call  // A request of the same service waits for it.

@@ -39,7 +39,8 @@ class mailbox_bounds {
   /// Likewise for a large send. It may pass the bound once, so that no message is too large for an empty mailbox.
   [[nodiscard]] bool has_room_for_bytes(const mailbox& box, bool sender_waits) const noexcept {
     const std::uint64_t own = box.waiting_kilobytes();
-    const std::uint64_t bound = max_kilobytes_ - (sender_waits ? max_kilobytes_ / (own == 0 ? 4 : 2) : 0);
+    const std::uint64_t bound =
+        max_kilobytes_ - (sender_waits ? max_kilobytes_ / (own == 0 ? 4 : 2) : 0);
     return kilobytes_.load(std::memory_order_relaxed) + own <= bound;
   }
   [[nodiscard]] bool has_room_for_outside(const mailbox& box, const mailbox_call& call) const {

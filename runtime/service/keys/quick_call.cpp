@@ -10,7 +10,7 @@
 namespace troupe::detail {
 
 quick_call::quick_call(task_frame& frame, shared_attributes&& its_attributes,
-                              lane_turn& its_caller) noexcept
+                       lane_turn& its_caller) noexcept
     : key_message(message_kind::quick_call, {frame.context().id(), frame.context().trace()},
                   nullptr),
       wait(frame),

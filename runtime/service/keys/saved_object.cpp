@@ -15,7 +15,8 @@ namespace troupe::detail {
 namespace {
 
 // The object is only looked at, so what its constructor emits is dropped.
-bool is_first_state(const keyed_factory& make, const std::string& key, const std::string& bytes) try {
+bool is_first_state(const keyed_factory& make, const std::string& key,
+                    const std::string& bytes) try {
   turn_output dropped;
   const output_scope holding(&dropped);
   return make(key)->save() == bytes;

@@ -44,7 +44,8 @@ struct worker_owner {
 /// Precedes each request that may change the state. `bytes` are those of the entity.
 void note_first_state(worker_owner& object, const std::optional<std::string>& bytes);
 /// Whether it saves what it did before the request.
-[[nodiscard]] bool is_unchanged(const worker_owner& object, const std::optional<std::string>& bytes);
+[[nodiscard]] bool is_unchanged(const worker_owner& object,
+                                const std::optional<std::string>& bytes);
 /// Takes back what a refused request has changed. After false, the object must not be used again.
 [[nodiscard]] bool undo_changes(const worker_owner& object, const std::string& bytes) noexcept;
 

@@ -189,7 +189,8 @@ std::optional<any_result> turn::finish_start_hook() {
   frame.reset();
   if (!returned) {
     commits_start_ = true;
-    if (!saves_) job_->failure = std::make_unique<key_end>(key_end::by(end_reason::failed, returned.error()));
+    if (!saves_)
+      job_->failure = std::make_unique<key_end>(key_end::by(end_reason::failed, returned.error()));
     return end_at_once(std::move(returned), false);
   }
   if (saves_) settle_start();
@@ -260,9 +261,8 @@ std::optional<any_result> turn::end_at_once(any_result&& returned, bool keeps_st
   const key_setup& setup = keys.setup();
   identity_ = std::make_unique<remembered_request>(
       remembered_request::of(*job.attributes, job.request, setup.codecs.request, scope->now()));
-  std::optional<any_result> first =
-      keys.remembered().find(*key, *identity_, job.attributes->accepts_changed_request,
-                             setup.codecs.response);
+  std::optional<any_result> first = keys.remembered().find(
+      *key, *identity_, job.attributes->accepts_changed_request, setup.codecs.response);
   if (first) {
     identity_.reset();
   } else if (!saves_) {
@@ -436,9 +436,10 @@ any_result turn::conclude(any_result&& returned) {
   key_state state = job.is_released ? key_state() : state_after_request();
   state.sends = std::move(sends);
   if (!output_.held.empty() || output_.has_watch) state.output = output_.take();
-  return enclose<keyed_response>(*returned, make_transient<keyed_response>(keyed_response{
-                                                *returned, std::move(state), job.request,
-                                                job.is_released ? std::nullopt : take_identity(returned)}));
+  return enclose<keyed_response>(
+      *returned, make_transient<keyed_response>(
+                     keyed_response{*returned, std::move(state), job.request,
+                                    job.is_released ? std::nullopt : take_identity(returned)}));
 }
 
 bool turn::has_changes() const {
@@ -462,7 +463,8 @@ key_state turn::state_after_request() {
     state.is_unchanged = state.is_unchanged && !commits_start_ &&
                          (saved.empty() || setup_->origin->begins_with(setup_->make, *key, saved));
     if (!state.is_unchanged || !state.timers.empty()) first_state.reset();
-  } else if (state.is_unchanged && first_state && !object_->keeps_fields_of(*before, *first_state)) {
+  } else if (state.is_unchanged && first_state &&
+             !object_->keeps_fields_of(*before, *first_state)) {
     state.bytes = before;
   } else if (!only_reads_) {
     state.is_unchanged = saved == before;

@@ -111,11 +111,11 @@ class turn : public running_session,
   bool only_reads_ = false;
   bool is_opened_ = false;  // by a hook or a handler that may suspend
   bool has_suspended_ = false;
-  bool commits_start_ = false;  // What its start hook has done takes effect with the request.
-  bool awaits_reply_ = false;      // Its handler has returned, and has kept its `reply`.
-  bool has_reader_ = true;         // of its response
-  key_request* job_ = nullptr;     // `request`
-  entity_cell* cell_ = nullptr;    // while it is open
+  bool commits_start_ = false;   // What its start hook has done takes effect with the request.
+  bool awaits_reply_ = false;    // Its handler has returned, and has kept its `reply`.
+  bool has_reader_ = true;       // of its response
+  key_request* job_ = nullptr;   // `request`
+  entity_cell* cell_ = nullptr;  // while it is open
   std::shared_ptr<any_keyed_worker> object_;
   std::uint64_t expiry_ = 0;  // the id of a timer
   actor_start start_;

@@ -33,15 +33,15 @@ class attached_worker : public worker_lane {
   void open(handler_runner& runner) final {
     runner_ = &runner;
     runner.shared_scope()->has_local_keys = !keys_->setup().cluster;
-    setup_ =
-        std::make_shared<const lane_setup>(lane_setup{.options = options_,
-                                                      .host = keys_->host,
-                                                      .queue = runner.shared_queue(),
-                                                      .scope = runner.shared_scope(),
-                                                      .screen = runner.screen().quarantine(),
-                                                      .as_caller = lasting_copy(*runner.shared_scope()->as_caller),
-                                                      .site = runner.site(),
-                                                      .seed = runner.shared_scope()->random()});
+    setup_ = std::make_shared<const lane_setup>(
+        lane_setup{.options = options_,
+                   .host = keys_->host,
+                   .queue = runner.shared_queue(),
+                   .scope = runner.shared_scope(),
+                   .screen = runner.screen().quarantine(),
+                   .as_caller = lasting_copy(*runner.shared_scope()->as_caller),
+                   .site = runner.site(),
+                   .seed = runner.shared_scope()->random()});
     open_loop();
     keys_->scheduler().attach(*slot_, setup_);
     keys_->steps().attach(slot_index(), runner);

@@ -14,8 +14,9 @@ worker_screen::worker_screen(service_worker_actor::pointer self, const worker_de
 [[gnu::cold, gnu::noinline]] std::optional<any_result> worker_screen::handle(
     any_worker& worker, const service_job& job, call_context& context, time_point now,
     const any_worker::make_late_response& later) {
-  const result<fatal_mark> mark =
-      screen_ && !is_start(job.request) ? screen_->check(job, seam_ && is_poisoned(job)) : fatal_mark();
+  const result<fatal_mark> mark = screen_ && !is_start(job.request)
+                                      ? screen_->check(job, seam_ && is_poisoned(job))
+                                      : fatal_mark();
   if (!mark) {
     responses_.keep_next_cause();
     return mark.error();

@@ -216,7 +216,9 @@ TEST(a_split_count, is_exact_at_its_limit_whichever_threads_have_changed_it) {
 class the_ready_keys : public testing::Test {
  protected:
   // The queues only keep the addresses.
-  entity_cell* cell(std::size_t index) { return reinterpret_cast<entity_cell*>(&places_.at(index)); }
+  entity_cell* cell(std::size_t index) {
+    return reinterpret_cast<entity_cell*>(&places_.at(index));
+  }
 
   std::array<std::max_align_t, 4> places_{};
   ready_keys keys_;

@@ -124,7 +124,9 @@ TEST_F(quick_calls, are_found_in_a_cycle) {
 
 TEST_F(quick_calls, keep_their_order_among_sends) {
   std::vector<int> seen;
-  const auto note = [&](int value) { return player::now([&, value] { return seen.push_back(value), 0; }); };
+  const auto note = [&](int value) {
+    return player::now([&, value] { return seen.push_back(value), 0; });
+  };
   const result<int> outcome = when_hot([&](call_context&) -> task<int> {
     callee_.send(note(1));
     std::ignore = co_await when_all(callee_.call(note(2)), callee_.call(note(3)));
