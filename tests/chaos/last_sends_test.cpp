@@ -56,13 +56,16 @@ struct peer {
   std::map<std::string, progress>* all;
 };
 
+/// Each has an id of its own, so it exists from its first message on.
 struct saved_peer : peer {
-  [[nodiscard]] static text save() {
-    text state;
-    state.set_value("alive");
+  [[nodiscard]] piece save() const {
+    piece state;
+    state.set_value(id);
     return state;
   }
-  void restore(const text& /*saved*/) {}
+  void restore(const piece& saved) { id = saved.value(); }
+
+  int id = 0;
 };
 
 class a_termination_message : public testing::Test {
@@ -93,10 +96,11 @@ class a_termination_message : public testing::Test {
   const std::vector<std::pair<int, end_reason>> after_all_ = {{pieces, end_reason::finished}};
   std::map<std::string, progress> all_;
   std::map<std::string, keyed_service<peer>> spawned_;
+  int last_id_ = 0;
   simulation world_{simulation_options()};
   cluster_simulation cluster_{
       world_, 3, [this](group& node, cluster_handle& members) {
-        const auto make = [this](const std::string&) { return saved_peer{{&all_}}; };
+        const auto make = [this](const std::string&) { return saved_peer{{&all_}, ++last_id_}; };
         members.add_keyed<saved_peer>("entities", {}, make);
         members.add_keyed<saved_peer>("stored", {.recovery = key_recovery::store}, make);
         spawned_[members.view().self] = node.add_spawned<peer>("spawned");

@@ -77,6 +77,20 @@ TEST_P(a_start_hook_with_save, that_awaits_its_own_entity_gets_an_error) {
   EXPECT_EQ(outcome.error().code, errc::bad_input) << outcome.error().text;
 }
 
+TEST_P(a_start_hook_with_save, does_not_run_for_the_retry_of_a_request_that_has_erased_the_entity) {
+  code_.at_once = [](account_state&, const std::string&, call_context& context) {
+    this_key(context).erase();
+    return error();
+  };
+  start();
+  const entity once = key().with_attributes({.idempotency_key = "close"});
+  ASSERT_TRUE(order(once));
+  EXPECT_EQ(order(once).has_value(), !is_stored()) << "A stored entity erases its responses too.";
+  wait(1s);
+  EXPECT_EQ(seen_.events, texts{"created"});
+  EXPECT_EQ(seen_.children, 0);
+}
+
 class a_start_hook_in_a_cluster : public a_start_hook_with_save {};
 INSTANTIATE_TEST_SUITE_P(in, a_start_hook_in_a_cluster, testing::Values(home::cluster, home::store),
                          name_of);
@@ -97,6 +111,30 @@ TEST_P(a_start_hook_in_a_cluster, gives_each_entity_its_child_on_its_new_node) {
     EXPECT_GT(std::ranges::count(seen_.events, is_stored() ? "loaded" : "moved"), 0);
   });
   EXPECT_TRUE(world_.run(31s).passed());
+}
+
+TEST_P(a_start_hook_in_a_cluster, leaves_a_moved_entity_its_idempotency_keys) {
+  constexpr int entities = 12;
+  code_.at_once = [](account_state& state, const std::string&, call_context&) {
+    ++state.balance;
+    return error();
+  };
+  int responses = 0;
+  const auto deposit = [&] {
+    for (int index = 0; index < entities; ++index) {
+      key(std::to_string(index))
+          .with_attributes({.idempotency_key = "deposit"})
+          .call(command(), 10s, [&](const result<number>& response) {
+            responses += response && response->value() == 101 ? 1 : 0;
+          });
+    }
+  };
+  world_.inject("node_crash", "how: stop, target: 'n2/*', from: 5s, down: 2s");
+  start(3);
+  world_.at(3s, deposit);
+  world_.at(20s, deposit);
+  EXPECT_TRUE(world_.run(25s).passed());
+  EXPECT_EQ(responses, 2 * entities);
 }
 
 struct loader {

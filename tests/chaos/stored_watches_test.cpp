@@ -171,7 +171,7 @@ TEST_P(the_watches_of_a_stored_entity, outlast_a_crash_although_no_message_comes
 TEST_P(the_watches_of_a_stored_entity, tell_the_reason_of_an_end_while_its_node_was_down) {
   spawn_guests("n1");
   command_all("+@");
-  crash_at_2s("1min");
+  crash_at_2s("1m");
   world_.at(2100ms, [&] { end_guests(); });
   play_and_expect(20s, "finished;");
 }
@@ -189,7 +189,7 @@ TEST_P(the_watches_of_a_stored_entity, do_not_take_the_next_entity_of_a_name_for
     EXPECT_TRUE(guests_.back().call(text(), 1s));
   }
   command_all("+@");
-  crash_at_2s("1min");
+  crash_at_2s("1m");
   world_.at(2100ms, [&] {
     end_guests();
     for (const actor_ref<guest>& each : guests_) each.send(text());

@@ -81,7 +81,7 @@ TEST_F(the_clocks_of_members, differ_in_their_monotonic_times_as_those_of_hosts_
 }
 
 TEST_F(the_clocks_of_members, show_one_wall_time_also_if_a_host_starts_with_a_wrong_one) {
-  world_.inject("clock_step", "target: 'n2/*', by: 1h, from: 1s, lasts: 1min");
+  world_.inject("clock_step", "target: 'n2/*', by: 1h, from: 1s, lasts: 1m");
   world_.inject("node_crash", "target: 'n2/*', from: 2s, down: 1s");
   world_.at(20s, [&] {
     for (const char* node : {"n2", "n3"})
@@ -92,7 +92,7 @@ TEST_F(the_clocks_of_members, show_one_wall_time_also_if_a_host_starts_with_a_wr
 
 TEST_F(the_clocks_of_members, ring_a_timer_at_its_stored_wall_time_also_after_a_crash) {
   begin_auctions(12, 40s);
-  world_.inject("node_crash", "target: 'n2/*', from: 2s, down: 1min");
+  world_.inject("node_crash", "target: 'n2/*', from: 2s, down: 1m");
   EXPECT_EQ(world_.run(45s).violations, std::vector<std::string>());
   EXPECT_EQ(delays_.size(), 12U);
   for (const duration delay : delays_) EXPECT_TRUE(delay >= 0s && delay < 100ms) << delay;

@@ -57,7 +57,7 @@ std::size_t recorded_watches::bytes() const noexcept {
 // A notice that crashes its handler would do so again, and no operator can drop it.
 bool ends_watch(const error& outcome) {
   const failure_verdict verdict = verdict_on(outcome);
-  return !outcome || verdict.is_final || verdict.is_poison;
+  return !outcome || verdict.is_final || verdict.is_poison || outcome.code == errc::crashed;
 }
 
 }  // namespace troupe::cluster

@@ -231,8 +231,13 @@ void stored_keys::submit(arriving_call&& arriving, reply_callback done) {
 void stored_keys::remove_watches(const wire::Watch& watch, reply_callback done) {
   const auto request = std::make_shared<stored_request>(
       stored_request{.kind = turn_kind::upkeep, .done = std::move(done)});
-  request->identity.sent.set_watch(watch_row(watch));
-  add_request(use(watch.watcher().key(), true), request);
+  const key_ptr key = use(watch.watcher().key(), true);
+  if (key->is_serving()) {  // By the turn of the upkeep, a handler may have watched again.
+    key->claim->watches.remove(watch_row(watch));
+  } else {
+    request->identity.sent.set_watch(watch_row(watch));
+  }
+  add_request(key, request);
 }
 
 void stored_keys::update_watch(const wire::Watch& watch) {

@@ -21,6 +21,7 @@ namespace {
 
 constexpr duration short_watch_search_pause = std::chrono::seconds(30);
 constexpr duration long_watch_search_pause = std::chrono::minutes(10);
+constexpr duration max_page_pause = std::chrono::minutes(1);
 
 }  // namespace
 
@@ -64,7 +65,9 @@ void watch_search::tick() {
 void watch_search::read_page() {
   next_page_ = time_point::max();
   const auto receive = [this](const result<store_response>& page) {
-    next_page_ = parts_.context.now + std::chrono::seconds(page ? 0 : 1);
+    pause_ = page ? duration{0}
+                  : std::clamp<duration>(2 * pause_, std::chrono::seconds(1), max_page_pause);
+    next_page_ = parts_.context.now + pause_;
     if (!page) return;
     for (const std::string& row : page->watches) add(row);
     cursor_ = page->value;

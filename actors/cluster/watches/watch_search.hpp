@@ -43,6 +43,7 @@ class watch_search {
   time_point next_search_;
   time_point next_page_;               // `time_point::max()` while one is read
   std::optional<std::string> cursor_;  // during a search
+  duration pause_{0};                  // after the latest page, if that has failed
   bool follows_change_ = false;        // the next search
 };
 

@@ -664,7 +664,7 @@ bool key_requests::give_back_saved_key(key_request& request, any_result& respons
     comes_again = problem && request.is_timer && retries_timer(keys_, request, problem, now);
     if (state != nullptr && !has_key && !request.is_released) problem = lost_key();
     if (has_key && state != nullptr && keyed->identity)
-      keys_.remembered().add(cell.name, *keyed->identity);
+      keys_.remembered(*request.attributes).add(cell.name, *keyed->identity);
     if (has_key) store_state(request, state, now, effects);
     if (has_key && output) {  // It leaves before the next handler can emit anything.
       hold.unlock();

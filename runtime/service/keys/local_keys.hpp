@@ -139,6 +139,10 @@ class local_keys final : public client_home,
   [[nodiscard]] const key_supervisor& supervisor() const noexcept { return supervisor_; }
   [[nodiscard]] key_watches& watches() noexcept { return watches_; }
   [[nodiscard]] remembered_requests& remembered() noexcept { return remembered_; }
+  /// The items of pipelines come too quickly to be kept for minutes, so they have a space of their own for the latest ones.
+  [[nodiscard]] remembered_requests& remembered(const call_attributes& request) noexcept {
+    return request.accepts_changed_request ? latest_items_ : remembered_;
+  }
   [[nodiscard]] life_steps& steps() noexcept { return steps_; }
 
  private:
@@ -182,6 +186,9 @@ class local_keys final : public client_home,
   key_supervisor supervisor_{*this, setup()};
   key_watches watches_{*this, threads_, setup().max_messages()};
   remembered_requests remembered_{setup().options.max_remembered_bytes};
+  remembered_requests latest_items_{
+      setup().options.max_remembered_bytes.value_or(remembered_requests::usual_bytes / 8),
+      duration{0}};
   life_steps steps_{*this, deps_.worker_paths.size()};
   std::vector<std::shared_ptr<lane>> lanes_ =
       decltype(lanes_)(deps_.loops->width());  // see `lane_at`

@@ -9,7 +9,7 @@ namespace troupe::detail {
 ///
 /// Sends and outside calls have a bound each, so that neither shuts out the other, and so have the bytes of large sends.
 /// Nested calls and notices belong to accepted work, and may exceed that of sends. A mailbox may have as much as is still
-/// free. So slow entities, however many, leave room for a quick one.
+/// free, and the last 64th is only for short ones. So slow entities leave room for a quick one.
 ///
 /// Any thread may call it while it holds the lock of the mailbox. See `split_count` for `thread`.
 class mailbox_bounds {
@@ -34,7 +34,9 @@ class mailbox_bounds {
     const std::size_t own = box.waiting() - (box.calls() != nullptr ? box.calls()->outside : 0);
     // The sender's own mailbox may be what fills half of the service.
     if (sender_waits) bound -= bound / (own == 0 ? 4 : 2);
-    return own < bound && messages_.is_below(bound - own);
+    constexpr std::size_t short_mailbox = 16;
+    const std::size_t kept_free = own < short_mailbox ? own : std::max(own, bound / 64);
+    return own < bound && messages_.is_below(bound - kept_free);
   }
   /// Likewise for a large send. It may pass the bound once, so that no message is too large for an empty mailbox.
   [[nodiscard]] bool has_room_for_bytes(const mailbox& box, bool sender_waits) const noexcept {

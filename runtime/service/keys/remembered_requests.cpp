@@ -66,8 +66,10 @@ std::size_t remembered_request::bytes() const noexcept {
   return of_nodes + (2 * key.size()) + (encoded ? encoded->size() : 0);
 }
 
-remembered_requests::remembered_requests(std::optional<std::uint64_t> max_bytes) noexcept
-    : max_bytes_(std::min(max_bytes.value_or(usual_bytes), UINT64_MAX / full_entities)) {}
+remembered_requests::remembered_requests(std::optional<std::uint64_t> max_bytes,
+                                         duration min_age) noexcept
+    : max_bytes_(std::min(max_bytes.value_or(usual_bytes), UINT64_MAX / full_entities)),
+      min_age_(min_age) {}
 
 remembered_requests::entry* remembered_requests::entry_of(const std::string& entity,
                                                           const std::string& key) {
@@ -97,7 +99,7 @@ bool remembered_requests::make_room(const std::string& entity, time_point now,
     const bool is_full = own != entities_.end() && own->second.bytes >= max_bytes_;
     if (!is_full && bytes_ < full_entities * max_bytes_) return true;
     entry& oldest = *(is_full ? own->second.by_age : by_age_).front();
-    if (now - oldest.request.arrival < min_age) return false;
+    if (min_age_ > duration{0} && now - oldest.request.arrival < min_age_) return false;
     ended.push_back(remove(oldest));
   }
 }

@@ -39,12 +39,12 @@ struct remembered_request {
 /// The requests that the entities of one class in the memory of a node have executed, so that one which comes again gets its
 /// first response. They outlast the state of their entity.
 ///
-/// Each is kept for `max_age`. To make room, one may be forgotten after `min_age`. Without room, new ones are rejected.
+/// Each is kept for `max_age`. To make room, one may be forgotten after its `min_age`. Without room, new ones are rejected.
 ///
 /// Thread-safe. It has a mutex because the turns of all threads share it. No other lock is taken under that.
 class remembered_requests {
  public:
-  static constexpr duration min_age = std::chrono::minutes(10);
+  static constexpr duration usual_min_age = std::chrono::minutes(10);
   static constexpr duration max_age = std::chrono::hours(24);
   static constexpr std::size_t max_response_bytes = std::size_t{16} << 10U;
   static constexpr std::uint64_t usual_bytes = std::uint64_t{16} << 20U;
@@ -52,7 +52,8 @@ class remembered_requests {
   static constexpr std::uint64_t full_entities = 16;
 
   /// `max_bytes` is for one entity.
-  explicit remembered_requests(std::optional<std::uint64_t> max_bytes) noexcept;
+  explicit remembered_requests(std::optional<std::uint64_t> max_bytes,
+                               duration min_age = usual_min_age) noexcept;
 
   /// Returns `nullopt` if the request may run. Otherwise the result is its response.
   [[nodiscard]] std::optional<any_result> find(const std::string& entity,
@@ -91,6 +92,7 @@ class remembered_requests {
   [[nodiscard]] any_value remove(entry& removed);
 
   const std::uint64_t max_bytes_;
+  const duration min_age_;
   mutable std::mutex lock_;
   entity_map entities_;
   age_list by_age_;

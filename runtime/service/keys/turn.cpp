@@ -15,17 +15,26 @@
 namespace troupe::detail {
 namespace {
 
+bool has_children(const entity_cell& cell) {
+  const std::scoped_lock hold(cell.lock);
+  return cell.life && cell.life->children.first() != nullptr;
+}
+
 /// Whether the object of an entity that ends is still needed, for its hook or by its children.
 bool outlasts_handler(const entity_cell& cell) {
-  const std::scoped_lock hold(cell.lock);
-  return cell.keys().setup().worker().has_end_hook ||
-         (cell.life && cell.life->children.first() != nullptr);
+  return cell.keys().setup().worker().has_end_hook || has_children(cell);
 }
 
 bool has_waited_past_stop(const key_request& request) {
   if (request.reached != key_request::stage::routed) return false;
   const std::scoped_lock hold(request.cell->lock);
   return request.cell->is_ending();
+}
+
+// The store remembers those of a stored entity.
+bool is_to_remember(const key_request& request) {
+  return request.attributes && !request.attributes->idempotency_key.empty() && !request.is_stored &&
+         !request.is_start;
 }
 
 }  // namespace
@@ -111,6 +120,13 @@ std::optional<any_result> turn::run() {
     output_.version = job.uncommitted_version;
     output_.has_waited = &job.has_waited;
     output_.may_wait = job.cell->keys().setup().options.service.blocking;
+  }
+  // A retry must not create the entity that its first request has erased.
+  if (is_to_remember(job) && !job.state.worker && !job.state.bytes && !job.cell->is_spawned) {
+    if (std::optional<any_result> first = look_up_request()) {
+      is_erased = true;
+      return end_at_once(*std::move(first), true);
+    }
   }
   const bool is_new = take_object();
   make_request = object_->maker_of_requests();
@@ -208,7 +224,8 @@ void turn::settle_start() {
   const key_request& job = *job_;
   const bool has_effects = !output_.held.empty() || job.has_waited;
   output_.may_wait = job.cell->keys().setup().options.service.blocking;
-  commits_start_ = has_changes() || (has_effects && start_.reason == start_reason::created);
+  commits_start_ = has_changes() || !output_.watch_changes.empty() ||
+                   (has_effects && start_.reason == start_reason::created);
   if (commits_start_) return;
   cell_lock hold(job.cell->lock);
   commits_start_ = job.cell->holder != job_;  // The request will fail.
@@ -222,7 +239,7 @@ void turn::settle_start() {
 std::optional<any_result> turn::run_handler() {
   const key_request& job = *job_;
   if (job.is_start) return end_at_once(job.request, true);
-  if (job.attributes && !job.attributes->idempotency_key.empty() && !job.is_stored) [[unlikely]] {
+  if (is_to_remember(job) && !identity_) [[unlikely]] {
     if (std::optional<any_result> first = look_up_request())
       return end_at_once(*std::move(first), true);
   }
@@ -261,12 +278,12 @@ std::optional<any_result> turn::end_at_once(any_result&& returned, bool keeps_st
   const key_setup& setup = keys.setup();
   identity_ = std::make_unique<remembered_request>(
       remembered_request::of(*job.attributes, job.request, setup.codecs.request, scope->now()));
-  std::optional<any_result> first = keys.remembered().find(
+  std::optional<any_result> first = keys.remembered(*job.attributes).find(
       *key, *identity_, job.attributes->accepts_changed_request, setup.codecs.response);
   if (first) {
     identity_.reset();
   } else if (!saves_) {
-    keys.remembered().add(*key, *identity_);
+    keys.remembered(*job.attributes).add(*key, *identity_);
   }
   return first;
 }
@@ -281,7 +298,7 @@ std::optional<remembered_request> turn::take_identity(const any_result& returned
 
 // A refusal may be repeated.
 [[gnu::noinline]] void turn::remember(const key_request& job, const any_result& returned) {
-  remembered_requests& all = job.cell->keys().remembered();
+  remembered_requests& all = job.cell->keys().remembered(*job.attributes);
   if (!returned) return all.forget(job.cell->name, *std::exchange(identity_, {}));
   identity_->set_response(*returned, job.cell->keys().setup().codecs.response);
   all.add(job.cell->name, *std::exchange(identity_, {}));
@@ -313,6 +330,7 @@ void turn::suspend() {
 void turn::note_suspension() {
   if (job_ == nullptr || std::exchange(has_suspended_, true)) return;
   entity_cell& cell = *job_->cell;
+  const output_scope outside(nullptr);  // Other messages may get their permits.
   cell.keys().permits().suspend(*job_);
   if (cell.is_spawned) key_supervisor::note_suspension(cell, shared_from_this());
 }
@@ -374,8 +392,10 @@ void turn::post_abort(std::shared_ptr<turn> stopped) {
   worker_scope& its_scope = *stopped->scope;
   its_scope.post(0, [own = std::move(stopped)] {
     if (!own->is_open) return;
-    own->respond(caused_by(failure_cause::ended_actor,
-                           {errc::unavailable, "the actor has ended during its handler"}));
+    error reason = caused_by(failure_cause::ended_actor,
+                             {errc::unavailable, "the actor has ended during its handler"});
+    if (own->identity_) own->remember(*own->job_, reason);
+    own->respond(std::move(reason));
     own->end(true);
   });
 }
@@ -450,7 +470,7 @@ bool turn::has_changes() const {
 // A request that changes nothing leaves the bytes as they are if they have fields that this release does not save.
 key_state turn::state_after_request() {
   if (is_erased) {
-    object_->end({}, context());
+    if (object_) object_->end({}, context());
     return {.bytes = std::string(), .is_erased = true};
   }
   const std::optional<std::string>& before = job_->state.bytes;
@@ -460,7 +480,8 @@ key_state turn::state_after_request() {
   std::unique_ptr<const std::string>& first_state = owner().first_state;
   state.is_unchanged = only_reads_ || (first_state ? saved == *first_state : saved == before);
   if (!before) {
-    state.is_unchanged = state.is_unchanged && !commits_start_ &&
+    state.is_unchanged = state.is_unchanged && !commits_start_ && !output_.has_watch &&
+                         !has_children(*job_->cell) &&
                          (saved.empty() || setup_->origin->begins_with(setup_->make, *key, saved));
     if (!state.is_unchanged || !state.timers.empty()) first_state.reset();
   } else if (state.is_unchanged && first_state &&

@@ -12,7 +12,7 @@ using namespace std::chrono_literals;
 using texts = std::vector<std::string>;
 
 /// Appends each request to its state, after the script has accepted it. An empty request only
-/// reads, and so does "r", for which the script may release the key.
+/// reads, and so does "release", for which the script may release the key.
 struct acting_key : diary {
   using script = std::function<task<success>(const note&, call_context&)>;
   const script* act = nullptr;
@@ -21,7 +21,7 @@ struct acting_key : diary {
     if (request.text.empty()) co_return state;
     if (const result<success> outcome = co_await (*act)(request, context); !outcome)
       co_return outcome.error();
-    co_return request.text == "r" ? state : diary::operator()(request);
+    co_return request.text == "release" ? state : diary::operator()(request);
   }
 };
 
@@ -235,13 +235,13 @@ TEST_P(commits_of_keys, a_call_that_ends_during_a_stalled_commit_names_the_store
 TEST_P(pipelined_commits, a_request_that_has_released_its_key_shows_no_state_that_is_lost) {
   attempts_ = 1;
   start_keys([](const note& request, call_context& context) -> task<success> {
-    if (request.text == "r") this_key(context).release();
+    if (request.text == "release") this_key(context).release();
     co_return success{};
   });
   ASSERT_EQ(ask("keys", "a", "0"), "0");
   fail_writes_of("01");
   uses_of_store("100ms", 1s, [this] {
-    for (const char* text : {"1", "r"}) begin("a", text);
+    for (const char* text : {"1", "release"}) begin("a", text);
   });
   EXPECT_EQ(responses_, texts(2, "unavailable"));
 }
@@ -373,7 +373,7 @@ TEST_P(commits_of_keys, a_request_that_has_released_its_key_does_not_keep_it_in_
     co_return success{};
   });
   ASSERT_EQ(ask("keys", "a", "1"), "1");
-  begin("a", "r");
+  begin("a", "release");
   wait(1s);
   EXPECT_EQ(ask("keys", "b", "1"), "1");
   wait(5s);

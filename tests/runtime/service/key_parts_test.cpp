@@ -100,6 +100,17 @@ TEST_F(a_mailbox, may_have_as_many_sends_as_are_free_and_a_quarter_of_all_if_the
   EXPECT_EQ(bounds.waiting(), 10U);
 }
 
+TEST_F(a_mailbox, that_is_short_has_room_beside_many_full_ones) {
+  mailbox_bounds bounds(1, {.messages = 64 * 200, .outside_calls = 8});
+  std::array<mailbox, 16> boxes;
+  for (mailbox& box : boxes) {
+    while (bounds.has_room(box, message_kind::send, false))
+      bounds.push(box, sends_.emplace_back(message_kind::send, log_context{}, nullptr), 0);
+    EXPECT_GE(box.waiting(), 16U);
+  }
+  EXPECT_EQ(boxes.back().waiting(), 16U);
+}
+
 using the_shedding_rule = a_mailbox;
 
 TEST_F(the_shedding_rule, lets_a_burst_wait_until_its_oldest_call_has_used_a_quarter_of_the_time) {

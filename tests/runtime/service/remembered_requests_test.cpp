@@ -53,6 +53,16 @@ TEST_F(requests_in_memory, forget_none_to_make_room_within_ten_minutes) {
   EXPECT_EQ(submit("ann", {.idempotency_key = "b"}, start + 10min), "runs");
 }
 
+TEST_F(requests_in_memory, make_room_at_once_without_a_minimum_age) {
+  remembered_requests latest(1, duration{0});
+  const auto of = [&](const std::string& key) {
+    return remembered_request::of({.idempotency_key = key}, to_any(1), type_, start);
+  };
+  latest.add("ann", of("a"));
+  EXPECT_FALSE(latest.find("ann", of("b"), true, type_));
+  EXPECT_FALSE(latest.find("ann", of("a"), true, type_));
+}
+
 TEST_F(requests_in_memory, belong_to_one_entity_and_one_caller) {
   remembered_requests roomy(std::nullopt);
   const auto of = [&](const std::string& caller) {
