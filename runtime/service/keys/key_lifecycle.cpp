@@ -164,6 +164,11 @@ void key_lifecycle::forget_object(entity_cell& cell, const key_end& reason, key_
 [[gnu::noinline]] key_timers::value_type* key_lifecycle::due_timer(entity_cell& cell) const {
   if (!cell.has_timers()) return nullptr;
   const auto first = first_timer(cell);
+  // Most timers are time limits that are far off, for which the time of the latest tick is exact enough.
+  constexpr duration far_off = std::chrono::milliseconds(100);
+  const loop* const near = cell.keys().scheduler().near();
+  if (near != nullptr && !near->has_ticked() && next_run(*first) > near->now() + far_off)
+    return nullptr;
   return next_run(*first) <= host_.now() ? &*first : nullptr;
 }
 
