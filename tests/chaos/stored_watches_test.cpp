@@ -35,8 +35,14 @@ struct guest {
 };
 
 struct named_guest : guest {
-  [[nodiscard]] static text save() { return saying("present"); }
-  void restore(const text& /*saved*/) {}
+  void operator()(const text& command, call_context& context) {
+    state = saying("present");
+    guest::operator()(command, context);
+  }
+  [[nodiscard]] text save() const { return state; }
+  void restore(const text& saved) { state = saved; }
+
+  text state;
 };
 
 struct disturbances {
