@@ -91,6 +91,27 @@ TEST_P(a_start_hook_with_save, does_not_run_for_the_retry_of_a_request_that_has_
   EXPECT_EQ(seen_.children, 0);
 }
 
+TEST_P(a_start_hook_with_save, that_only_awaits_a_call_lets_a_read_create_nothing) {
+  code_.start = [](account_state&, const actor_start&, call_context& context) -> task<success> {
+    co_return co_await listener_of(context).call(number());
+  };
+  start(1, 0, {.max_keys = 3});
+  for (int index = 0; index < 10; ++index)
+    EXPECT_TRUE(key(std::to_string(index)).call(query(), 10s));
+  EXPECT_EQ(balance("0"), 0);
+  EXPECT_EQ(seen_.received.size(), 11U);
+}
+
+TEST_P(a_start_hook_with_save, that_sends_before_it_awaits_creates_its_entity_once) {
+  code_.start = [](account_state&, const actor_start&, call_context& context) -> task<success> {
+    listener_of(context).send(with_value<number>(1));
+    co_return co_await listener_of(context).call(with_value<number>(2));
+  };
+  start();
+  EXPECT_EQ(balance() + balance(), 0);
+  EXPECT_EQ(seen_.received, (std::vector{1, 2}));
+}
+
 class a_start_hook_in_a_cluster : public a_start_hook_with_save {};
 INSTANTIATE_TEST_SUITE_P(in, a_start_hook_in_a_cluster, testing::Values(home::cluster, home::store),
                          name_of);
@@ -139,10 +160,11 @@ TEST_P(a_start_hook_in_a_cluster, leaves_a_moved_entity_its_idempotency_keys) {
 
 struct loader {
   using requests = one_of<query, command>;
+  static constexpr std::size_t hangs = 1000;  // as a number of failures
 
   task<success> operator()(const actor_start& start, call_context& context) {
     events->emplace_back(to_string(start.reason));
-    co_await context.sleep(20ms);
+    co_await context.sleep(failures == hangs ? 1h : 20ms);
     if (events->size() <= failures) co_return error{errc::unavailable, "the database is down"};
     limit = 500;
     co_return success{};
@@ -182,6 +204,16 @@ TEST_P(a_start_hook_without_save, outlasts_a_message_with_a_short_deadline) {
   EXPECT_EQ(actor.call(query(), 5ms).error().code, errc::deadline_exceeded);
   EXPECT_EQ(*actor.call(query(), 1s), 500);
   EXPECT_EQ(events_, texts{"created"});
+}
+
+TEST(a_start_hook_that_hangs, leaves_no_work_pending_once_its_callers_have_given_up) {
+  texts events;
+  simulation world;
+  const auto all = world.node("a").add_keyed<loader>(
+      "loaders", {}, [&](const std::string&) { return loader{&events, loader::hangs}; });
+  for (int calls = 0; calls < 2; ++calls)
+    EXPECT_EQ(all.for_key("a").call(query(), 1s).error().code, errc::deadline_exceeded);
+  EXPECT_EQ(world.run(5s).violations, texts());
 }
 
 TEST_P(a_start_hook_without_save, that_returns_an_error_restarts_its_actor) {

@@ -95,6 +95,7 @@ std::shared_ptr<const key_lifetime> copy_of_awaiting_session() {
   if (mode == send_mode::if_room) {
     output.release_for_wait();
     if (output.is_gated()) return full_output();  // Its sender waits, and asks again.
+    output.has_let_out = true;
     const output_scope outside(nullptr);
     return client.post(std::move(message), attributes, mode);
   }

@@ -50,11 +50,13 @@ void turn_output::clear() {
   if (!held.empty()) held.end(&undone_request());
   gate.reset();
   has_waited = nullptr;
+  has_let_out = false;
   if (std::exchange(has_watch, false)) watch_changes.clear();
 }
 
 void turn_output::release_for_wait() {
   if (has_waited != nullptr) has_waited->store(true, std::memory_order_relaxed);
+  has_let_out |= !held.empty();
   release();
 }
 

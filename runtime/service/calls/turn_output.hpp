@@ -50,6 +50,7 @@ struct turn_output {
   std::atomic<bool>* has_waited = nullptr;  // of its request
   bool may_wait = false;                    // Its handler suspends or blocks.
   bool has_watch = false;
+  bool has_let_out = false;  // an effect, in order to wait
 
   /// Null unless this thread runs such a handler.
   // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own

@@ -777,8 +777,11 @@ void key_requests::interrupt_waiting(key_request& request, const error& reason) 
       !cell.is_stored())
     keys_.lifecycle().end(cell, {}, effects);
   if (cell.is_paused && cell.phase == key_phase::ready) keys_.turns().advance(cell, effects);
+  const bool was_last_blocked = cell.holder != nullptr && cell.mailbox.first() == nullptr &&
+                                std::exchange(cell.holder->blocks_mailbox, false);
   hold.unlock();
   keys_.turns().notify(effects);
+  if (was_last_blocked) keys_.activity().remove();
   reject(cell, std::move(removed), not_run(reason));
 }
 

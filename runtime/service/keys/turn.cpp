@@ -222,7 +222,7 @@ std::optional<any_result> turn::finish_start_hook() {
 // A hook that has only made the object of an existing entity needs no commit, so a refusal cannot undo it.
 void turn::settle_start() {
   const key_request& job = *job_;
-  const bool has_effects = !output_.held.empty() || job.has_waited;
+  const bool has_effects = !output_.held.empty() || output_.has_let_out;
   output_.may_wait = job.cell->keys().setup().options.service.blocking;
   commits_start_ = has_changes() || !output_.watch_changes.empty() ||
                    (has_effects && start_.reason == start_reason::created);
@@ -278,8 +278,9 @@ std::optional<any_result> turn::end_at_once(any_result&& returned, bool keeps_st
   const key_setup& setup = keys.setup();
   identity_ = std::make_unique<remembered_request>(
       remembered_request::of(*job.attributes, job.request, setup.codecs.request, scope->now()));
-  std::optional<any_result> first = keys.remembered(*job.attributes).find(
-      *key, *identity_, job.attributes->accepts_changed_request, setup.codecs.response);
+  std::optional<any_result> first =
+      keys.remembered(*job.attributes)
+          .find(*key, *identity_, job.attributes->accepts_changed_request, setup.codecs.response);
   if (first) {
     identity_.reset();
   } else if (!saves_) {
@@ -452,7 +453,13 @@ any_result turn::conclude(any_result&& returned) {
     return error{errc::unavailable, "an earlier attempt at the request has released its key"};
   if (job.is_released && !sends.empty())
     return error{errc::bad_input, "a request that has released its key cannot use its outbox"};
-  if (job.is_released && (commits_start_ || has_changes())) return change_after_release();
+  if (job.is_released && commits_start_) {
+    return error{errc::bad_input,
+                 "the start hook has changed or created its entity, which a request that calls "
+                 "release() cannot store: send a request that does not release first, and let the "
+                 "hook change the state only for start_reason::created"};
+  }
+  if (job.is_released && has_changes()) return change_after_release();
   key_state state = job.is_released ? key_state() : state_after_request();
   state.sends = std::move(sends);
   if (!output_.held.empty() || output_.has_watch) state.output = output_.take();
