@@ -6,14 +6,33 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "runtime/service/keys/key_cycles.hpp"
 #include "runtime/service/keys/lane.hpp"
 #include "runtime/service/worker/worker_responses.hpp"
 
 namespace troupe::detail {
+namespace {
+
+bool holds_receiver(const quick_call& call) {
+  const std::scoped_lock hold(call.cell->lock);
+  const key_request* const holder = call.cell->holder;
+  return holder != nullptr && holder->quick == &call &&
+         holder->handler != key_request::progress::responded;
+}
+
+// The call that has closed the cycle may have looked for it while this one had no record.
+error cycle_through_running(const quick_call& call) {
+  if (!holds_receiver(call)) return {};
+  error cycle = check_cycle(call.waiter, *call.cell);
+  return cycle && holds_receiver(call) ? cycle : error();
+}
+
+}  // namespace
 
 lane_turn::own_scope::own_scope(lane_turn& owner, const lane_setup& setup, std::uint64_t seed)
     : task_scope(seed, setup.scope->stop, setup.scope->log),
@@ -134,10 +153,15 @@ void lane_turn::watch_call(const std::shared_ptr<quick_call>& call, duration pau
   constexpr duration max_pause = std::chrono::seconds(2);
   const time_point end = call->deadline + watchdog::held_grace;
   const time_point now = scope_.now();
-  if (now >= end && call->waiter) {
-    if (task_frame* const waiting = std::exchange(call->wait.frame, nullptr))
-      waiting->interrupt({errc::deadline_exceeded, "no answer before the deadline"});
-    return;
+  if (call->waiter) {
+    const error problem = now >= end
+                              ? error{errc::deadline_exceeded, "no answer before the deadline"}
+                              : cycle_through_running(*call);
+    if (problem) {
+      if (task_frame* const waiting = std::exchange(call->wait.frame, nullptr))
+        waiting->interrupt(problem);
+      return;
+    }
   }
   call->cell->keys().requests().review(*call, request);
   call->timer = scope_.start_timer(

@@ -122,6 +122,14 @@ TEST_F(quick_calls, are_found_in_a_cycle) {
   EXPECT_EQ(outcome.error().code, errc::bad_input) << outcome.error().text;
 }
 
+TEST_F(quick_calls, are_found_in_a_cycle_that_a_call_with_a_record_has_closed) {
+  const actor_ref<player> recorded = caller_.with_attributes({.caller = "ann"});
+  const player::later back = [&](call_context&) { return recorded.call(1); };
+  const result<int> outcome = when_hot([&](call_context&) { return callee_.call(back); });
+  ASSERT_FALSE(outcome);
+  EXPECT_EQ(outcome.error().code, errc::bad_input) << outcome.error().text;
+}
+
 TEST_F(quick_calls, keep_their_order_among_sends) {
   std::vector<int> seen;
   const auto note = [&](int value) {
