@@ -88,8 +88,9 @@ bool actor_book::is_promised(const entry& sent) const {
   if (sent.message.via == message_kind::call && has_burst_ &&
       sent.rejection.text.ends_with("(cluster.max_calls)"))
     return false;
-  // Only the sender's own node can reject at once.
-  return !is_bounded || (plan_.is_local() && !sent.rejection && !has_option("keys.max_keys"));
+  // Only the sender's own node can reject at once, and not the send of a handler with `save`, which leaves later.
+  return !is_bounded ||
+         (plan_.is_local() && !plan_.saves && !sent.rejection && !has_option("keys.max_keys"));
 }
 
 // Under a fault, a message may count as lost although its handler has finished.
