@@ -69,6 +69,12 @@ bool has_caller(const stored_request& request, const error& problem, time_point 
          (problem.code != errc::deadline_exceeded || now < request.arrived.deadline);
 }
 
+void review_after_failure(stored_keys& keys, const std::string& key, bool has_work,
+                          bool has_watches) {
+  if (has_work) keys.work().review_later(key);
+  if (has_watches) keys.doubt_watches();
+}
+
 const char* reason_of_fence(std::uint64_t generation, const cluster_context& context) {
   return generation == context.store_generation ? claimed_elsewhere : new_generation_text;
 }
@@ -375,9 +381,7 @@ void key_commits::write(const key_ptr& key) {
     key->running = need::nothing;
     if (!response) {
       fail(key, *ended, response.error(), reason_of_fence(generation, context));
-      if (has_work) keys_.work().review_later(key->name);
-      if (has_watches) keys_.doubt_watches();
-      return;
+      return review_after_failure(keys_, key->name, has_work, has_watches);
     }
     // All writes that have waited for the same stall are one sample.
     if (start >= last_commit_) commit_time_.record((last_commit_ = context.now) - start);

@@ -21,6 +21,7 @@ class key_alarm_state {
 
   key_alarm_state(handle::pointer self, std::weak_ptr<local_keys> keys, actor_clock time)
       : self_(self), keys_(std::move(keys)), time_(std::move(time)) {}
+  // NOLINTNEXTLINE(bugprone-exception-escape): only if the memory is used up
   ~key_alarm_state() {
     if (const auto keys = keys_.lock()) keys->attach(nullptr);
   }

@@ -52,6 +52,10 @@ error check_late_response(const key_request& request) {
           "the node is no longer sure that it owns the key, so it has undone the change"};
 }
 
+error reason_of_clearing(local_keys& keys) {
+  return not_run(keys.closure() ? keys.closure() : lost_key());
+}
+
 // For a timer that has failed. It needs the lock of the key.
 bool retries_timer(local_keys& keys, const key_request& request, const error& problem,
                    time_point now) {
@@ -414,7 +418,7 @@ bool key_requests::take_key(key_request& request) {
   if (cell.is_cleared) {
     hold.release();
     keys_.turns().leave(cell);
-    finish(request, not_run(keys_.closure() ? keys_.closure() : lost_key()));
+    finish(request, reason_of_clearing(keys_));
     return false;
   }
   const key_timers::value_type* const timer =
@@ -643,41 +647,65 @@ bool key_requests::give_back_key(key_request& request, any_result& response, tim
          !request.is_released;  // The runner counts the failure of a stashed send.
 }
 
-bool key_requests::give_back_saved_key(key_request& request, any_result& response, time_point now,
-                                       key_effects& effects) {
-  entity_cell& cell = *request.cell;
-  key_cluster* const cluster = keys_.setup().cluster.get();
-  const keyed_response* const keyed = response ? envelope_of<keyed_response>(*response) : nullptr;
+namespace {
+
+error problem_of_saved_turn(local_keys& keys, key_request& request, const any_result& response,
+                            const keyed_response* keyed, time_point now) {
+  key_cluster* const cluster = keys.setup().cluster.get();
   error problem = response ? check_saved_response(keyed, request, cluster) : response.error();
   if (problem) report_failed_attempt(request, problem, cluster);
-  if (!problem && !keys_.gate().is_open_at(now)) problem = check_late_response(request);
-  // NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): null is a problem
-  key_state* const state = !problem && keyed->state.bytes ? &keyed->state : nullptr;
-  const std::shared_ptr<turn_output> output = problem ? nullptr : keyed->state.output;
+  return problem || keys.gate().is_open_at(now) ? problem : check_late_response(request);
+}
+
+// Needs the lock of the key. `change` is a response with a new state.
+void accept_change(local_keys& keys, const key_request& request, const keyed_response& change,
+                   error& problem) {
+  if (request.cell->holder != &request) {
+    if (!request.is_released) problem = lost_key();
+  } else if (change.identity) {
+    keys.remembered(*request.attributes).add(request.cell->name, *change.identity);
+  }
+}
+
+// The effects leave before the next handler can emit anything.
+void release_and_advance(const key_request& request, turn_output* output, cell_lock& hold,
+                         key_effects& effects) {
+  entity_cell& cell = *request.cell;
+  if (output != nullptr) {
+    hold.unlock();
+    output->release();
+    hold.lock();
+  }
+  if (cell.holder == &request) cell.keys().turns().advance(cell, effects);
+}
+
+}  // namespace
+
+bool key_requests::give_back_saved_key(key_request& request, any_result& response, time_point now,
+                                       key_effects& effects) {
+  const keyed_response* const keyed = response ? envelope_of<keyed_response>(*response) : nullptr;
+  error problem = problem_of_saved_turn(keys_, request, response, keyed, now);
+  key_state* state = nullptr;
+  std::shared_ptr<turn_output> output;
+  if (!problem) {
+    // NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): null is a problem
+    output = keyed->state.output;
+    if (keyed->state.bytes) state = &keyed->state;
+  }
   if (output && state == nullptr) output->release();
   bool comes_again = request.is_timer;
   if (request.is_stored) {
     end_stored_turn(request, problem, state, now);
   } else {
-    cell_lock hold(cell.lock);
-    const bool has_key = cell.holder == &request;
+    cell_lock hold(request.cell->lock);
     comes_again = problem && request.is_timer && retries_timer(keys_, request, problem, now);
-    if (state != nullptr && !has_key && !request.is_released) problem = lost_key();
-    if (has_key && state != nullptr && keyed->identity)
-      keys_.remembered(*request.attributes).add(cell.name, *keyed->identity);
-    if (has_key) store_state(request, state, now, effects);
-    if (has_key && output) {  // It leaves before the next handler can emit anything.
-      hold.unlock();
-      output->release();
-      hold.lock();
+    if (state != nullptr) accept_change(keys_, request, *keyed, problem);
+    if (request.cell->holder == &request) {
+      store_state(request, state, now, effects);
+      release_and_advance(request, output.get(), hold, effects);
     }
-    if (cell.holder == &request) keys_.turns().advance(cell, effects);
   }
-  if (problem) {
-    response = std::move(problem);
-  } else {
-    *response = any_value(keyed->response);
-  }
+  response = problem ? any_result(std::move(problem)) : any_result(any_value(keyed->response));
   return !comes_again;
 }
 

@@ -66,6 +66,12 @@ inline void key_supervisor::check_class(const spawn_order& order) const {
     throw std::logic_error("spawn needs the class with which the service was added");
 }
 
+namespace {
+
+bool has_request_ids() noexcept { return call_of_thread != nullptr && call_of_thread->ids.request; }
+
+}  // namespace
+
 // No other thread knows the cell until its parent or the directory lists it.
 [[gnu::hot, gnu::flatten]] std::shared_ptr<entity_cell> key_supervisor::spawn(spawn_order& order) {
   check_class(order);
@@ -76,7 +82,7 @@ inline void key_supervisor::check_class(const spawn_order& order) const {
   const std::uint32_t hash = hash_of_key(name);
   auto cell = std::make_shared<entity_cell>(keys_, std::move(name), hash, true);
   key_life& life = cell->own_life();
-  const bool has_ids = call_of_thread != nullptr && call_of_thread->ids.request;
+  const bool has_ids = has_request_ids();
   std::optional<key_end> end;
   if (!has_ids || keys_.closure() || !keys_.lifecycle().has_room()) [[unlikely]]
     end = reason_not_to_spawn(has_ids);

@@ -293,15 +293,24 @@ void key_turns::enqueue(entity_cell& cell, owned_message message, bool goes_firs
   if (!std::exchange(holder->blocks_mailbox, true)) keys_.activity().add();
 }
 
+namespace {
+
+error check_bounds(const mailbox_bounds& bounds, const mailbox& box, const key_message& message,
+                   bool sender_waits) {
+  if (message.kind != message_kind::outside_call &&
+      !bounds.has_room(box, message.kind, sender_waits))
+    return overloaded_key("as many messages wait for the key or its service as may (max_messages)");
+  if (message.kilobytes == 0 || bounds.has_room_for_bytes(box, sender_waits)) return {};
+  return overloaded_key("as many bytes wait for the key or its service as may (max_message_bytes)");
+}
+
+}  // namespace
+
 // A call may take the room of one of a larger caller.
 error key_turns::find_room(entity_cell& cell, key_message& message, bool sender_waits,
                            key_effects& effects) {
   const bool is_outside = message.kind == message_kind::outside_call;
-  if (!is_outside && !bounds_.has_room(cell.mailbox, message.kind, sender_waits))
-    return overloaded_key("as many messages wait for the key or its service as may (max_messages)");
-  if (message.kilobytes != 0 && !bounds_.has_room_for_bytes(cell.mailbox, sender_waits))
-    return overloaded_key(
-        "as many bytes wait for the key or its service as may (max_message_bytes)");
+  if (error problem = check_bounds(bounds_, cell.mailbox, message, sender_waits)) return problem;
   if (!message.is_call()) return {};
   const key_request& call = call_of(message);
   const key_message* const place = overtaken_place(cell, message);

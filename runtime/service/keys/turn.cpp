@@ -31,6 +31,12 @@ bool has_waited_past_stop(const key_request& request) {
   return request.cell->is_ending();
 }
 
+// An object may save other bytes than those from which it was restored.
+bool equals_first(const std::string& saved, const std::string* first_state,
+                  const std::optional<std::string>& restored) {
+  return first_state != nullptr ? saved == *first_state : saved == restored;
+}
+
 // The store remembers those of a stored entity.
 bool is_to_remember(const key_request& request) {
   return request.attributes && !request.attributes->idempotency_key.empty() && !request.is_stored &&
@@ -485,7 +491,7 @@ key_state turn::state_after_request() {
   state.bytes = only_reads_ && before ? *before : object_->save();
   const std::string& saved = *state.bytes;
   std::unique_ptr<const std::string>& first_state = owner().first_state;
-  state.is_unchanged = only_reads_ || (first_state ? saved == *first_state : saved == before);
+  state.is_unchanged = only_reads_ || equals_first(saved, first_state.get(), before);
   if (!before) {
     state.is_unchanged = state.is_unchanged && !commits_start_ && !output_.has_watch &&
                          !has_children(*job_->cell) &&

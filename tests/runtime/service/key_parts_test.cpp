@@ -101,7 +101,7 @@ TEST_F(a_mailbox, may_have_as_many_sends_as_are_free_and_a_quarter_of_all_if_the
 }
 
 TEST_F(a_mailbox, that_is_short_has_room_beside_many_full_ones) {
-  mailbox_bounds bounds(1, {.messages = 64 * 200, .outside_calls = 8});
+  mailbox_bounds bounds(1, {.messages = 64UZ * 200, .outside_calls = 8});
   std::array<mailbox, 16> boxes;
   for (mailbox& box : boxes) {
     while (bounds.has_room(box, message_kind::send, false))
