@@ -6,6 +6,13 @@
 #include "runtime/node/scheduler.hpp"
 
 namespace troupe::detail {
+namespace {
+
+[[gnu::noinline]] void pass_gate(turn_output& output) {
+  output.gate->pass(output.version, std::exchange(output.held, {}));
+}
+
+}  // namespace
 
 // NOLINTNEXTLINE(bugprone-exception-escape): only if the memory is used up
 const error& undone_request() noexcept {
@@ -33,7 +40,7 @@ turn_output::~turn_output() {
 
 void turn_output::release() {
   if (held.empty()) return;
-  gate ? gate->pass(version, std::exchange(held, {})) : held.end(nullptr);
+  gate ? pass_gate(*this) : held.end(nullptr);
 }
 
 std::shared_ptr<turn_output> turn_output::take() {

@@ -160,7 +160,7 @@ bool in_place_run::may_borrow(const entity_cell& cell) const {
          owner->has_saved && owner->origin == keys_.setup().runners.origin;
 }
 
-[[gnu::hot, gnu::noinline]] in_place_run::outcome in_place_run::run_borrowed(
+[[gnu::hot, gnu::noinline, gnu::flatten]] in_place_run::outcome in_place_run::run_borrowed(
     entity_cell& cell, key_message& message, const request_times& times, time_point now,
     bool& keeps_key) {
   if (borrowed_.get() != &cell) borrowed_ = cell.self;
@@ -175,7 +175,7 @@ bool in_place_run::may_borrow(const entity_cell& cell) const {
   message_ = &message;
   borrowed_worker_ = &worker;
   const series one(*this, times, nullptr);
-  std::optional<std::string> bytes;
+  std::optional<std::string>& bytes = changed_.bytes;
   outcome reached = outcome::failed;
   try {
     const output_scope holding(&output_);
@@ -184,12 +184,13 @@ bool in_place_run::may_borrow(const entity_cell& cell) const {
     const bool ends_state = has_context_ && (session_->is_erased || session_->is_released);
     if (reached == outcome::succeeded && !ends_state && !worker.only_reads(content_of(message)))
       bytes = worker.save();
-    if (reached == outcome::succeeded && keys_.setup().cluster) reached = check_in_cluster(bytes);
+    if (reached == outcome::succeeded && keys_.setup().cluster) reached = check_in_cluster();
   } catch (...) {
     reached = crash();
   }
   if (reached == outcome::failed && !failure_) reached = refuse(cell, borrowed_worker);
   keeps_key = give_back(cell, borrowed_worker, bytes, reached);
+  bytes.reset();
   output_.clear();
   if (has_context_) {
     session_->is_erased = false;
@@ -230,15 +231,10 @@ inline in_place_run::outcome in_place_run::check_session(const std::shared_ptr<v
   return fail();
 }
 
-inline in_place_run::outcome in_place_run::check_in_cluster(std::optional<std::string>& bytes) {
-  key_state changed;
-  const auto exchange = [&] {
-    changed.bytes.swap(bytes);
-    if (has_context_) changed.timers.swap(session_->timers);
-  };
-  exchange();
-  error problem = keys_.setup().cluster->check(changed, false);
-  exchange();
+inline in_place_run::outcome in_place_run::check_in_cluster() {
+  if (has_context_) changed_.timers.swap(session_->timers);
+  error problem = keys_.setup().cluster->check(changed_, false);
+  if (has_context_) changed_.timers.swap(session_->timers);
   if (!problem) return outcome::succeeded;
   failure = std::move(problem);
   return outcome::failed;
@@ -281,7 +277,7 @@ inline bool in_place_run::give_back(entity_cell& cell, std::shared_ptr<void>& wo
     return true;
   }
   cell.worker.swap(worker);
-  if (bytes) cell.extras->bytes.swap(bytes);
+  if (bytes) cell.extras->bytes = std::move(bytes);
   ++cell.extras->version;
   if (has_context_) cell.extras->timers.swap(session_->timers);
   hold.unlock();

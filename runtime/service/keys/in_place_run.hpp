@@ -79,7 +79,7 @@ class in_place_run final : private handler_turn {
   void renew_session();
   [[nodiscard]] outcome check_session(const std::shared_ptr<void>& worker);
   [[nodiscard]] outcome refuse(entity_cell& cell, std::shared_ptr<void>& worker);
-  [[nodiscard]] outcome check_in_cluster(std::optional<std::string>& bytes);
+  [[nodiscard]] outcome check_in_cluster();
   [[nodiscard]] outcome fail();
   [[nodiscard]] outcome crash();
   void end_key(entity_cell& cell, const key_end& reason) const;
@@ -100,6 +100,7 @@ class in_place_run final : private handler_turn {
       borrowed_;  // the cell, which may end while its worker is borrowed
   // Of the running handler.
   turn_output output_;
+  key_state changed_;
   key_state at_release_;
   entity_cell* cell_ = nullptr;
   const key_message* message_ = nullptr;

@@ -688,7 +688,7 @@ bool key_requests::give_back_saved_key(key_request& request, any_result& respons
   key_state* state = nullptr;
   std::shared_ptr<turn_output> output;
   if (!problem) {
-    // NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): null is a problem
+    // NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): null is a problem
     output = keyed->state.output;
     if (keyed->state.bytes) state = &keyed->state;
   }
