@@ -35,8 +35,8 @@ class block_depot {
   /// Returns false if it is full.
   [[nodiscard]] bool put(std::size_t index, block* first) noexcept {
     const std::scoped_lock hold(lock_);
-    if (free_ == nullptr && used_ == shelves_.size()) return false;
-    shelf& own = free_ != nullptr ? *std::exchange(free_, free_->next) : shelves_[used_++];
+    if (free_ == nullptr && used_ == magazines_.size()) return false;
+    magazine& own = free_ != nullptr ? *std::exchange(free_, free_->next) : magazines_[used_++];
     own = {first, by_size_[index].load(std::memory_order_relaxed)};
     by_size_[index].store(&own, std::memory_order_relaxed);
     return true;
@@ -44,7 +44,7 @@ class block_depot {
   [[nodiscard]] block* take(std::size_t index) noexcept {
     if (by_size_[index].load(std::memory_order_relaxed) == nullptr) return nullptr;
     const std::scoped_lock hold(lock_);
-    shelf* const own = by_size_[index].load(std::memory_order_relaxed);
+    magazine* const own = by_size_[index].load(std::memory_order_relaxed);
     if (own == nullptr) return nullptr;
     by_size_[index].store(std::exchange(own->next, free_), std::memory_order_relaxed);
     free_ = own;
@@ -52,16 +52,16 @@ class block_depot {
   }
 
  private:
-  struct shelf {
+  struct magazine {
     block* first = nullptr;
-    shelf* next = nullptr;
+    magazine* next = nullptr;
   };
 
   std::mutex lock_;
-  std::array<std::atomic<shelf*>, spare_blocks::size_count> by_size_ = {};
-  std::array<shelf, max_batches> shelves_ = {};
+  std::array<std::atomic<magazine*>, spare_blocks::size_count> by_size_ = {};
+  std::array<magazine, max_batches> magazines_ = {};
   std::size_t used_ = 0;
-  shelf* free_ = nullptr;
+  magazine* free_ = nullptr;
 };
 
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): like the allocator behind it

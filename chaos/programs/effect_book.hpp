@@ -22,8 +22,8 @@ class effect_book {
   };
 
   /// `violate` gets "RULE: TEXT" for the first violation.
-  effect_book(promises given, std::function<void(const std::string&)> violate)
-      : promised_(given), violate_(std::move(violate)) {}
+  effect_book(promises promised, std::function<void(const std::string&)> violate)
+      : promised_(promised), violate_(std::move(violate)) {}
 
   // These three return the id that the message adds to the state of its ledger.
   [[nodiscard]] std::size_t issue(std::string ledger);

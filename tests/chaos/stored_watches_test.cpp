@@ -13,6 +13,8 @@
 #include <string>
 #include <vector>
 
+#include "actors/cluster/keys/recorded_watches.hpp"
+
 namespace troupe::stored_watches {
 namespace {
 
@@ -209,6 +211,11 @@ TEST_P(the_watches_of_a_stored_entity, give_one_message_each_after_moves_and_sea
   cluster_.deploy(1s, install_, {"n2", "n3"});
   world_.at(20s, [&] { end_guests(); });
   play_and_expect(1min, "finished;finished;");
+}
+
+TEST(a_recorded_watch, ends_with_a_handler_that_has_crashed_and_is_not_repeated) {
+  EXPECT_TRUE(cluster::ends_watch({errc::crashed, "it has awaited a call"}));
+  EXPECT_FALSE(cluster::ends_watch({errc::unavailable, "not now"}));
 }
 
 TEST_P(the_watches_of_a_stored_entity, are_not_recorded_by_a_request_that_fails) {

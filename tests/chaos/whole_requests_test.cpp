@@ -152,6 +152,19 @@ TEST_P(a_request_with_save, runs_once_for_each_idempotency_key) {
   EXPECT_EQ(seen_.received, (std::vector{1, 2}));
 }
 
+TEST_P(a_request_with_save, that_only_spawns_a_child_keeps_its_new_entity) {
+  code_.at_once = [this](account_state&, const std::string&, call_context& context) {
+    spawn_child(context);
+    return error();
+  };
+  start();
+  ASSERT_TRUE(order(key()));
+  wait(6min);
+  EXPECT_EQ(balance(), 0);
+  wait(1s);
+  EXPECT_EQ(seen_.children, 1);
+}
+
 TEST_P(a_request_with_save, that_only_reads_a_new_entity_does_not_keep_it) {
   int first_balance = 100;
   make_balance_ = [&] { return first_balance; };

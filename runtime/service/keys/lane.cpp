@@ -308,7 +308,7 @@ inline void lane::run_quick_call(entity_cell& cell, quick_call& call, bool has_t
   {
     const running_handler running(*this, start, call.deadline);
     const in_place_run::request_times times{call.deadline, &call.origin};
-    const in_place_run::series one(in_place_, times, &response);
+    const in_place_run::series single(in_place_, times, &response);
     reached = in_place_.run_object(cell, call, call.request.get(), has_timers);
   }
   if (reached == handler_turn::outcome::failed) [[unlikely]]

@@ -13,6 +13,7 @@
 #include "runtime/service/calls/own_attempt.hpp"
 #include "runtime/service/keys/key_scheduler.hpp"
 #include "runtime/service/keys/lane_setup.hpp"
+#include "runtime/service/keys/mailbox.hpp"
 #include "runtime/service/keys/turn.hpp"
 #include "runtime/service/worker/timer_table.hpp"
 

@@ -32,13 +32,13 @@ bool has_waited_past_stop(const key_request& request) {
 }
 
 // An object may save other bytes than those from which it was restored.
-bool equals_first(const std::string& saved, const std::string* first_state,
-                  const std::optional<std::string>& restored) {
+bool equals_initial_state(const std::string& saved, const std::string* first_state,
+                          const std::optional<std::string>& restored) {
   return first_state != nullptr ? saved == *first_state : saved == restored;
 }
 
-// The store remembers those of a stored entity.
-bool is_to_remember(const key_request& request) {
+// The cluster deduplicates for a stored entity.
+bool needs_deduplication(const key_request& request) {
   return request.attributes && !request.attributes->idempotency_key.empty() && !request.is_stored &&
          !request.is_start;
 }
@@ -128,7 +128,7 @@ std::optional<any_result> turn::run() {
     output_.may_wait = job.cell->keys().setup().options.service.blocking;
   }
   // A retry must not create the entity that its first request has erased.
-  if (is_to_remember(job) && !job.state.worker && !job.state.bytes && !job.cell->is_spawned) {
+  if (needs_deduplication(job) && !job.state.worker && !job.state.bytes && !job.cell->is_spawned) {
     if (std::optional<any_result> first = look_up_request()) {
       is_erased = true;
       return end_at_once(*std::move(first), true);
@@ -245,7 +245,7 @@ void turn::settle_start() {
 std::optional<any_result> turn::run_handler() {
   const key_request& job = *job_;
   if (job.is_start) return end_at_once(job.request, true);
-  if (is_to_remember(job) && !identity_) [[unlikely]] {
+  if (needs_deduplication(job) && !identity_) [[unlikely]] {
     if (std::optional<any_result> first = look_up_request())
       return end_at_once(*std::move(first), true);
   }
@@ -491,7 +491,7 @@ key_state turn::state_after_request() {
   state.bytes = only_reads_ && before ? *before : object_->save();
   const std::string& saved = *state.bytes;
   std::unique_ptr<const std::string>& first_state = owner().first_state;
-  state.is_unchanged = only_reads_ || equals_first(saved, first_state.get(), before);
+  state.is_unchanged = only_reads_ || equals_initial_state(saved, first_state.get(), before);
   if (!before) {
     state.is_unchanged = state.is_unchanged && !commits_start_ && !output_.has_watch &&
                          !has_children(*job_->cell) &&
