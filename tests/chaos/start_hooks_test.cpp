@@ -1,5 +1,7 @@
 // The start hook runs for each new object of an actor, and may await.
 
+#include <troupe/simulation_rules.hpp>
+
 #include <chrono>
 #include <functional>
 #include <stdexcept>
@@ -209,8 +211,12 @@ TEST_P(a_start_hook_without_save, outlasts_a_message_with_a_short_deadline) {
 TEST(a_start_hook_that_hangs, leaves_no_work_pending_once_its_callers_have_given_up) {
   texts events;
   simulation world;
-  const auto all = world.node("a").add_keyed<loader>(
-      "loaders", {}, [&](const std::string&) { return loader{&events, loader::hangs}; });
+  require_general_rules(world, {.settle_time = 20s});  // less than the minute of a hook
+  keyed_service<loader> all;
+  const cluster_simulation cluster(world, 1, [&](group& node, cluster_handle& /*members*/) {
+    all = node.add_keyed<loader>(
+        "loaders", {}, [&](const std::string&) { return loader{&events, loader::hangs}; });
+  });
   for (int calls = 0; calls < 2; ++calls)
     EXPECT_EQ(all.for_key("a").call(query(), 1s).error().code, errc::deadline_exceeded);
   EXPECT_EQ(world.run(5s).violations, texts());
