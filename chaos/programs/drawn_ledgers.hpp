@@ -16,7 +16,7 @@
 
 namespace troupe::chaos::programs {
 
-class Posting;
+class Posting;  // NOLINT(readability-identifier-naming): Protobuf names it
 
 /// Plays a `ledger_plan`: the ledgers of all nodes, their callers, workers and witnesses. It must outlive the run.
 class drawn_ledgers {
