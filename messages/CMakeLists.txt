@@ -2,7 +2,7 @@
 # actor handles and what CAF must know about them.
 troupe_library(troupe_messages
   SOURCES ids.cpp error.cpp failure_rules.cpp objective.cpp breaker_state.cpp hex.cpp number_text.cpp rng.cpp text.cpp
-          json_limits.cpp clean_text.cpp output_file.cpp utc_time.cpp idempotency_scope.cpp spare_memory.cpp large_message.cpp)
+          json_limits.cpp clean_text.cpp output_file.cpp utc_time.cpp idempotency_scope.cpp spare_memory.cpp running_call.cpp large_message.cpp)
 # Public headers wait too, and the linker keeps one copy of each template for the program and for Troupe.
 target_compile_definitions(troupe_messages INTERFACE ${troupe_steady_waits})
 

@@ -2,6 +2,7 @@
 
 #include <troupe/span_feed.hpp>
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -81,6 +82,27 @@ struct span {
   [[nodiscard]] bool has_event(std::string_view event_name) const noexcept;
   /// An estimate of its memory.
   [[nodiscard]] std::size_t bytes() const noexcept;
+};
+
+/// A quick success of an entity, in a trace that is kept only if it fails or is slow. Its spans are made when that is known.
+struct brief_call {
+  /// That of the call, and that of its attempt.
+  [[nodiscard]] std::array<span, 2> spans() const noexcept {
+    span of_call{.trace = trace, .parent = parent, .start = time, .end = time, .source = call};
+    of_call.trace.position.span ^= 2U;
+    return {of_call, span{.trace = trace,
+                          .parent = of_call.id(),
+                          .start = time,
+                          .end = time,
+                          .source = attempt,
+                          .attempt = 1}};
+  }
+
+  trace_id trace;  // Its position is the attempt, whose id is odd.
+  std::uint64_t parent = 0;
+  duration time{0};
+  const operation* call = nullptr;
+  const operation* attempt = nullptr;
 };
 
 /// The last 56 bits of the id as a number above 0 and up to 1. A trace is sampled if this is at most the

@@ -69,6 +69,9 @@ constinit block_depot depot;
 
 }  // namespace
 
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
+constinit thread_local spare_blocks blocks_of_thread;
+
 void* spare_blocks::refill(std::size_t index) {
   if (!has_begun_) begin();
   block* const batch = has_ended_ ? nullptr : depot.take(index);

@@ -359,16 +359,20 @@ void cluster_client::note_local_send() {
   cell_.store(kept_cell_.get(), std::memory_order_release);
 }
 
-bool cluster_client::try_post(void* message, const detail::value_operations& operations) {
+detail::entity_cell* cluster_client::reached_cell() const {
   detail::entity_cell* const cell = cell_.load(std::memory_order_acquire);
-  return cell != nullptr && !has_open_messages(*target_, key_) &&
-         cell->try_post(message, operations);
+  return cell != nullptr && !has_open_messages(*target_, key_) ? cell : nullptr;
+}
+
+bool cluster_client::try_post(void* sent, const detail::value_operations& operations,
+                              bool sender_waits) {
+  detail::entity_cell* const cell = detail::is_output_held() ? nullptr : reached_cell();
+  return cell != nullptr && cell->try_post(sent, operations, sender_waits);
 }
 
 error cluster_client::post_moved(void* message, const detail::value_operations& operations,
                                  const detail::shared_attributes& attributes) {
   if (detail::is_output_held()) return detail::hold_moved(*this, message, operations, attributes);
-  if (!attributes && try_post(message, operations)) return {};
   return post(detail::with_size(operations.share(message), operations.size), attributes,
               detail::send_mode::plain);
 }
@@ -440,11 +444,19 @@ std::shared_ptr<detail::entity_cell> cluster_client::key_in_memory() {
 
 error cluster_client::try_send(detail::outgoing_request& request, response_callback& done) {
   if (error problem = prepare(request)) return problem;
+  if (detail::entity_cell* const cell = is_streamed(request) ? nullptr : reached_cell()) {
+    error problem;
+    if (cell->keys().requests().call(*cell, request, done, problem) !=
+        detail::delivery::left_to_cluster)
+      return problem;
+  }
   const auto desired = target_->hub->desired.get();
   const auto* local = desired->find(target_->service);
   if (const std::string* key =
-          key_kept_here(local, *target_, key_, detail::or_defaults(request.attributes)))
+          key_kept_here(local, *target_, key_, detail::or_defaults(request.attributes))) {
+    if (!key_.empty() && !local->keys->setup().stores()) note_local_send();
     return call_key_in_memory(target_, *local->keys, *key, request, done);
+  }
   const bool runs_locally = has_stateless_workers(local, target_->codecs);
   if (!target_->codecs.is_serializable()) {
     if (!runs_locally) return removed_service(target_->service);

@@ -37,7 +37,7 @@ class cluster_client final : public detail::standalone_client, public detail::dr
                            detail::send_mode mode) override;
   [[nodiscard]] error post_moved(void* message, const detail::value_operations& operations,
                                  const detail::shared_attributes& attributes) override;
-  [[nodiscard]] bool try_post(void* message, const detail::value_operations& operations) override;
+  [[nodiscard]] bool try_post(void* sent, const detail::value_operations& operations, bool sender_waits) override;
   [[nodiscard]] std::shared_ptr<detail::lost_messages> losses() const override {
     return target_->hub->losses_of(target_->service);
   }
@@ -58,6 +58,8 @@ class cluster_client final : public detail::standalone_client, public detail::dr
   [[nodiscard]] wire::Watch watch_record() const;
   void find_life(wire::Life& watched) const;
   void note_local_send();
+  /// Null unless it has kept the cell of its entity, and no earlier message is on its way through the cluster.
+  [[nodiscard]] detail::entity_cell* reached_cell() const;
   /// Checks a call or a send, and completes its ids and attributes.
   [[nodiscard]] error prepare(detail::outgoing_request& request);
   [[nodiscard]] error try_send(detail::outgoing_request& request,
@@ -66,7 +68,7 @@ class cluster_client final : public detail::standalone_client, public detail::dr
   const std::shared_ptr<const target> target_;
   const std::string key_;
   std::atomic<bool> is_unused_ = false;  // It stems from `new_key`, and has had no message.
-  // A handle that sends to an entity of this node more than once keeps its cell. The gate of that cell notices a move.
+  // A handle that reaches an entity of this node more than once keeps its cell. The gate of that cell notices a move.
   std::atomic<std::uint8_t> local_sends_ = 0;
   std::atomic<detail::entity_cell*> cell_ = nullptr;
   std::shared_ptr<detail::entity_cell> kept_cell_;  // is written once, before `cell_`

@@ -64,6 +64,8 @@ chain make_chain(interceptor_context context, std::vector<interceptor_definition
     if (std::ranges::count(out.links, definition.name, &chain::link::name) > 0) {
       throw problem("is there twice: give one of them another name");
     }
+    const auto* const check = dynamic_cast<const request_check*>(code.get());
+    if (check != nullptr && check->needs_only_request()) out.checks.push_back(check);
     out.links.push_back(make_link(out.context, definition.name, std::move(code)));
     out.links.back().may_forward = !is_position_of_policy(definition.position);
   }

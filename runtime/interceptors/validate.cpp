@@ -2,13 +2,16 @@
 
 #include <prometheus/counter.h>
 
+#include <mutex>
+
 #include "runtime/interceptors/chain.hpp"
+#include "runtime/shared/spin_lock.hpp"
 
 namespace troupe::detail {
 
 namespace {
 
-class validating_interceptor final : public interceptor {
+class validating_interceptor final : public interceptors::request_check {
  public:
   validating_interceptor(const interceptor_context& context, any_rules rules,
                          validation_policy policy)
@@ -25,12 +28,30 @@ class validating_interceptor final : public interceptor {
     for (const auto& rule : rules_.after) add_record(rule.subject, false);
   }
 
+  [[nodiscard]] bool needs_only_request() const noexcept override {
+    return rules_.resources.empty() && rules_.after.empty();
+  }
+  [[nodiscard]] bool passes(const void* content, time_point deadline,
+                            time_point now) const noexcept override try {
+    const checked_request request{content, deadline, now};
+    const std::scoped_lock hold(rules_lock_);
+    for (const auto& rule : rules_.before) {
+      if (rule.check(request)) return false;
+    }
+    return true;
+  } catch (...) {
+    return false;  // `before` reports it.
+  }
+
   interception before(intercepted_call& call) override {
+    const checked_request request{call.shared_request().get(), call.deadline(), call.now()};
     std::size_t index = 0;
     for (const auto& rule : rules_.before) {
-      const auto violated = policy_.rejects
-                                ? rule.check(call)
-                                : observe(rule.subject, [&] { return rule.check(call); });
+      const auto check = [&] {
+        const std::scoped_lock hold(rules_lock_);
+        return rule.check(request);
+      };
+      const auto violated = policy_.rejects ? check() : observe(rule.subject, check);
       if (record(index++, violated, call) && policy_.rejects) return reject(*violated);
     }
     if (rules_.resources.empty()) return interception::pass();
@@ -111,6 +132,7 @@ class validating_interceptor final : public interceptor {
 
   const interceptor_context context_;
   any_rules rules_;
+  mutable spin_lock rules_lock_;  // Their functions are promised to run one at a time.
   const validation_policy policy_;
   std::vector<rule_record> records_;  // of `before`, `resources` and `after`, in this order
 };

@@ -11,7 +11,8 @@ using troupe::code_site;
 using troupe::process_crash;
 
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
-inline constinit thread_local const code_site* site_of_thread = nullptr;
+[[gnu::tls_model("local-dynamic")]] inline constinit thread_local const code_site* site_of_thread =
+    nullptr;
 
 /// While it exists, a fatal signal on this thread is blamed on the site.
 class site_scope {

@@ -14,7 +14,7 @@ struct pool_thread {
 };
 
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
-inline constinit thread_local pool_thread this_pool_thread;
+[[gnu::tls_model("local-dynamic")]] inline constinit thread_local pool_thread this_pool_thread;
 
 /// Returns `pool_thread::none` unless the caller is a thread of this system. A simulation has none.
 [[nodiscard]] inline std::size_t pool_thread_index(const void* system) noexcept {

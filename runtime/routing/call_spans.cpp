@@ -3,6 +3,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <ranges>
 
 #include "messages/failure_text.hpp"
 
@@ -124,6 +125,19 @@ void call_spans::end_alone(std::vector<span>& spans, time_point now) const {
   for (span& ended : spans) ended.end = std::max(ended.start, now.time_since_epoch());
   spans.front().queued = uncovered_time(spans);
   target_.traces->record(spans);
+}
+
+void call_spans::find_ring(std::size_t thread, std::size_t threads) {
+  if (!is_on() || !target_.traces->takes_brief_calls() || thread >= threads) {
+    ring_ = nullptr;
+  } else if (ring_ == nullptr || thread != thread_of_ring_) {
+    if (!operations_) operations_.emplace(describe());
+    ring_ = &target_.traces->ring_of(thread_of_ring_ = thread, threads);
+  }
+}
+
+std::vector<span> call_spans::spans_of_brief() const {
+  return ring_->open().spans() | std::ranges::to<std::vector>();
 }
 
 void call_spans::adopt(std::uint32_t call, std::vector<span> spans, const attempt& sent) {

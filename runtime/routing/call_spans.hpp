@@ -38,6 +38,26 @@ class call_spans {
   void end_alone(std::vector<tracing::span>& spans, time_point now) const;
   void adopt(std::uint32_t call, std::vector<tracing::span> spans, const attempt& sent);
 
+  // For a worker that may write a `brief_call` in place of those two spans.
+  /// Precedes the next three on this thread of the pool.
+  void find_ring(std::size_t thread, std::size_t threads);
+  /// Requires `wants`.
+  [[nodiscard]] bool may_be_brief(const trace_id& trace) const noexcept {
+    const trace_position& position = trace.position;
+    return ring_ != nullptr && position.is_decided && !position.is_sampled &&
+           position.origin == trace_position::source::node;
+  }
+  /// Returns the id of the attempt. Either `end_brief` follows, or `spans_of_brief`.
+  [[nodiscard]] std::uint64_t begin_brief(const trace_id& trace, time_point now) noexcept {
+    tracing::brief_call& call = ring_->begin(trace, now);
+    call.call = &operations_->call;
+    call.attempt = &operations_->attempt;
+    return call.trace.position.span;
+  }
+  void end_brief() const noexcept { ring_->end(); }
+  /// What `begin_alone` would have returned.
+  [[nodiscard]] std::vector<tracing::span> spans_of_brief() const;
+
   // The rest is for calls that are open.
 
   /// Returns the trace at the span of this attempt.
@@ -87,6 +107,8 @@ class call_spans {
   const bool has_cache_;
   std::optional<operations> operations_;  // from the first span on
   std::vector<open_call> calls_;
+  tracing::brief_ring* ring_ = nullptr;
+  std::size_t thread_of_ring_ = 0;
 };
 
 /// The operation of the calls of a service that has no router, or whose router they do not reach.

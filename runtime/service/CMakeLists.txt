@@ -10,7 +10,7 @@ troupe_actor_library(troupe_calls
 # The keys in the memory of a node: unsaved, saved and stored ones.
 troupe_actor_library(troupe_keys
   SOURCES keys/key_cell.cpp keys/key_turns.cpp keys/key_scheduler.cpp keys/loop.cpp keys/lane.cpp keys/in_place_run.cpp
-          keys/loop_group.cpp keys/worker_loop.cpp keys/turn.cpp keys/lane_turn.cpp keys/turn_registry.cpp keys/burst_memory.cpp
+          keys/loop_group.cpp keys/worker_loop.cpp keys/turn.cpp keys/lane_turn.cpp keys/turn_registry.cpp keys/send_run.cpp keys/residents.cpp
           keys/key_requests.cpp keys/key_permits.cpp keys/key_lifecycle.cpp keys/key_directory.cpp keys/local_keys.cpp
           keys/mailbox.cpp keys/shedding_rule.cpp keys/key_cycles.cpp keys/key_commands.cpp keys/key_client.cpp
           keys/key_runner.cpp keys/key_names.cpp keys/key_supervisor.cpp keys/key_watches.cpp

@@ -14,12 +14,12 @@ namespace troupe {
 namespace {
 
 /// It copies spans on the thread of its reader, so the tracer is free to record them in any form.
-class tracer_feed final : public span_feed {
+class tracer_feed final : public detail::collector_feed {
  public:
-  tracer_feed(std::shared_ptr<detail::tracer> traces, std::size_t max_bytes, bool has_failure_texts)
+  tracer_feed(std::shared_ptr<detail::tracer> traces, std::size_t max_bytes, bool is_of_collector)
       : traces_(std::move(traces)),
-        backlog_(traces_->add_reader(max_bytes)),
-        has_failure_texts_(has_failure_texts) {}
+        backlog_(traces_->add_reader(max_bytes, is_of_collector)),
+        is_of_collector_(is_of_collector) {}
 
   [[nodiscard]] std::string node_name() const override { return traces_->process().node; }
 
@@ -28,22 +28,17 @@ class tracer_feed final : public span_feed {
   void take(const std::function<void(const ended_span&)>& visit) override {
     batch_.clear();  // `visit` may have thrown.
     traces_->take(*backlog_, batch_);
-    for (tracing::span& each : batch_) {
-      if (!has_failure_texts_) tracing::remove_failure_text(each);
-      visit({.trace = each.trace,
-             .parent = each.parent,
-             .parent_at = each.parent_at,
-             .operation = &operation_of(*each.source),
-             .details = std::move(each.details),
-             .start = time_point(each.start),
-             .end = time_point(each.end),
-             .queued = each.queued,
-             .code = each.code,
-             .status = each.status,
-             .attempt = each.attempt,
-             .is_hedge = each.is_hedge,
-             .has_reply = each.has_reply});
-    }
+    for (tracing::span& each : batch_) show(each, visit);
+  }
+
+  [[nodiscard]] std::vector<tracing::brief_call> take_brief_calls() override {
+    std::vector<tracing::brief_call> calls;
+    traces_->take(calls);
+    return calls;
+  }
+  void expand(const tracing::brief_call& call,
+              const std::function<void(const ended_span&)>& visit) override {
+    for (tracing::span& each : call.spans()) show(each, visit);
   }
 
   [[nodiscard]] std::uint64_t dropped() const noexcept override {
@@ -65,6 +60,23 @@ class tracer_feed final : public span_feed {
   }
 
  private:
+  void show(tracing::span& each, const std::function<void(const ended_span&)>& visit) {
+    if (!is_of_collector_) tracing::remove_failure_text(each);
+    visit({.trace = each.trace,
+           .parent = each.parent,
+           .parent_at = each.parent_at,
+           .operation = &operation_of(*each.source),
+           .details = std::move(each.details),
+           .start = time_point(each.start),
+           .end = time_point(each.end),
+           .queued = each.queued,
+           .code = each.code,
+           .status = each.status,
+           .attempt = each.attempt,
+           .is_hedge = each.is_hedge,
+           .has_reply = each.has_reply});
+  }
+
   const span_operation& operation_of(const tracing::operation& source) {
     if (const auto known = operations_.find(&source); known != operations_.end())
       return known->second;
@@ -82,18 +94,18 @@ class tracer_feed final : public span_feed {
 
   const std::shared_ptr<detail::tracer> traces_;
   const std::shared_ptr<detail::tracer::backlog> backlog_;
-  const bool has_failure_texts_;
+  const bool is_of_collector_;
   std::vector<tracing::span> batch_;
   std::unordered_map<const tracing::operation*, span_operation> operations_;
   std::vector<const tracing::operation*> sources_;  // by number
 };
 
-std::unique_ptr<span_feed> open_feed(const module_parts& parts, span_feed_options options,
-                                     bool has_failure_texts) {
+std::unique_ptr<tracer_feed> open_feed(const module_parts& parts, span_feed_options options,
+                                       bool is_of_collector) {
   if (!parts.traces) throw std::invalid_argument("a feed of spans needs the parts of a node");
   if (parts.is_simulated && options.on_simulated_step)
     parts.traces->collect_by(std::move(options.on_simulated_step));
-  return std::make_unique<tracer_feed>(parts.traces, options.max_bytes, has_failure_texts);
+  return std::make_unique<tracer_feed>(parts.traces, options.max_bytes, is_of_collector);
 }
 
 }  // namespace
@@ -102,8 +114,8 @@ std::unique_ptr<span_feed> open_span_feed(const module_parts& parts, span_feed_o
   return open_feed(parts, std::move(options), false);
 }
 
-std::unique_ptr<span_feed> detail::open_feed_with_failure_texts(const module_parts& parts,
-                                                                span_feed_options options) {
+std::unique_ptr<detail::collector_feed> detail::open_collector_feed(const module_parts& parts,
+                                                                    span_feed_options options) {
   return open_feed(parts, std::move(options), true);
 }
 

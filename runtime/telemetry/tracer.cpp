@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 
 namespace troupe::detail {
 
@@ -32,11 +33,12 @@ void tracer::set_sampling(const tracing::sampling_rules& rules) {
   is_on_ = rules.kind != tracing::sampler_kind::none;
 }
 
-std::shared_ptr<tracer::backlog> tracer::add_reader(std::size_t max_bytes) {
+std::shared_ptr<tracer::backlog> tracer::add_reader(std::size_t max_bytes, bool takes_brief_calls) {
   auto added = std::make_shared<backlog>();
   added->max_bytes = max_bytes;
   const std::lock_guard hold_readers(readers_lock_);
   std::erase_if(readers_, [](const auto& reader) { return reader.expired(); });
+  takes_brief_calls_ = takes_brief_calls && readers_.empty();
   readers_.push_back(added);
   const std::lock_guard hold(lock_);
   max_bytes_ = std::max(max_bytes_.load(), max_bytes);
@@ -168,6 +170,26 @@ void tracer::take(backlog& reader, std::vector<tracing::span>& spans) {
   spans.insert(spans.begin(), reader.spans.begin(), reader.spans.end());
   reader.spans.clear();
   reader.bytes = 0;
+}
+
+std::uint64_t tracer::dropped() const {
+  std::uint64_t spans = dropped_;
+  const std::lock_guard hold(rings_lock_);
+  for (const auto& [thread, ring] : rings_) spans += 2 * ring.dropped();
+  return spans;
+}
+
+// The rings together have as much room as the spans.
+tracing::brief_ring& tracer::ring_of(std::size_t thread, std::size_t threads) {
+  const std::size_t calls = max_bytes_ / threads / sizeof(tracing::brief_call);
+  const std::size_t capacity = std::bit_floor(std::clamp<std::size_t>(calls, 64, 32'768));
+  const std::lock_guard hold(rings_lock_);
+  return rings_.try_emplace(thread, capacity, new_span_id()).first->second;
+}
+
+void tracer::take(std::vector<tracing::brief_call>& calls) {
+  const std::lock_guard hold(rings_lock_);
+  for (auto& [thread, ring] : rings_) ring.take(calls);
 }
 
 void tracer::pass_kept(direction way, const std::vector<tracing::kept_trace>& traces) {

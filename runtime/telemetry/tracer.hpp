@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "messages/span.hpp"
+#include "runtime/telemetry/brief_ring.hpp"
 #include "runtime/telemetry/head_sampler.hpp"
 
 namespace troupe::detail {
@@ -59,7 +60,7 @@ class tracer : public std::enable_shared_from_this<tracer> {
   void configure(const tracing::sampling_rules& rules, std::size_t max_bytes);
   void set_sampling(const tracing::sampling_rules& rules);
   /// Makes room for at least `max_bytes`. The reader is removed when its backlog is released.
-  [[nodiscard]] std::shared_ptr<backlog> add_reader(std::size_t max_bytes);
+  [[nodiscard]] std::shared_ptr<backlog> add_reader(std::size_t max_bytes, bool takes_brief_calls);
 
   [[nodiscard]] bool is_on() const noexcept { return is_on_.load(std::memory_order_relaxed); }
   /// False if `begin` would neither record nor decide anything.
@@ -93,7 +94,15 @@ class tracer : public std::enable_shared_from_this<tracer> {
   void take(std::vector<tracing::span>& spans);
   /// The same for one of several readers. The others get copies.
   void take(backlog& reader, std::vector<tracing::span>& spans);
-  [[nodiscard]] std::uint64_t dropped() const noexcept { return dropped_; }
+  [[nodiscard]] std::uint64_t dropped() const;
+
+  /// Whether a `brief_call` may stand for spans: only a reader that takes those would see them.
+  [[nodiscard]] bool takes_brief_calls() const noexcept {
+    return takes_brief_calls_.load(std::memory_order_relaxed) && !observer_;
+  }
+  /// For one of so many threads of the pool. It lives as long as this object.
+  [[nodiscard]] tracing::brief_ring& ring_of(std::size_t thread, std::size_t threads);
+  void take(std::vector<tracing::brief_call>& calls);
 
   /// The traces that this node keeps, on their way to the cluster, and those that come from it.
   enum class direction : std::uint8_t { to_members, from_members };
@@ -134,6 +143,9 @@ class tracer : public std::enable_shared_from_this<tracer> {
   std::atomic<std::size_t> max_bytes_ = 0;
   std::atomic<std::size_t> reserved_bytes_ = 0;  // by all stripes
   std::atomic<std::uint64_t> dropped_ = 0;
+  std::atomic<bool> takes_brief_calls_ = false;
+  mutable std::mutex rings_lock_;
+  std::map<std::size_t, tracing::brief_ring> rings_;
   std::mutex lock_;  // of all that follows
   std::map<std::string, tracing::operation, std::less<>> operations_;
   std::map<direction, std::vector<tracing::kept_trace>> kept_;

@@ -240,7 +240,7 @@ TEST(a_mailbox, may_have_as_much_as_is_still_free) {
 TEST(a_mailbox, is_bounded_in_bytes_and_takes_one_message_of_any_size) {
   simulation world;
   const auto all =
-      world.node("a").add_keyed<connection>("connections", {.max_message_bytes = 100UZ * 1024});
+      world.node("a").add_keyed<connection>("connections", {.max_waiting_bytes = 100UZ * 1024});
   EXPECT_EQ(accepted_by(all.for_key("first"), std::string(10UZ * 1024, 'x')), 7);
   EXPECT_EQ(accepted_by(all.for_key("second"), std::string(1024UZ * 1024, 'x')), 2);
   EXPECT_FALSE(all.for_key("first").send(std::string("small")));

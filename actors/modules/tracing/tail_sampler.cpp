@@ -115,7 +115,9 @@ void tail_sampler::want_some(std::vector<trace_id> traces, recent_counts& recent
 void tail_sampler::want(const kept_trace& trace, bool is_announced, duration now) {
   const auto [known, is_new] = wanted_.try_emplace(trace.id, wish{trace.probability, is_announced});
   known->second.probability = std::max(known->second.probability, trace.probability);
-  if (is_new) wanted_since_.emplace_back(now, trace.id);
+  if (!is_new) return;
+  wanted_since_.emplace_back(now, trace.id);
+  ++verdicts_;
 }
 
 void tail_sampler::update_probability(span& kept) const {

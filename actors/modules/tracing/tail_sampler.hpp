@@ -54,6 +54,11 @@ class tail_sampler {
     }
   }
 
+  /// Of the traces that have failed or were slow.
+  [[nodiscard]] bool keeps(const trace_id& trace) const { return wanted_.contains(trace); }
+  [[nodiscard]] bool keeps_any() const noexcept { return !wanted_.empty(); }
+  [[nodiscard]] std::uint64_t verdicts_so_far() const noexcept { return verdicts_; }
+
   [[nodiscard]] const counters& dropped() const noexcept { return dropped_; }
   [[nodiscard]] std::size_t bytes() const noexcept;
 
@@ -86,6 +91,7 @@ class tail_sampler {
   std::deque<std::pair<duration, trace_id>> wanted_since_;
   std::deque<span> waiting_;
   std::size_t waiting_bytes_ = 0;
+  std::uint64_t verdicts_ = 0;
   counters dropped_;
 };
 

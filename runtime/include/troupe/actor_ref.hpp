@@ -36,23 +36,15 @@ template <class Worker, class Message>
 struct response_to<Worker, Message, true>
     : std::type_identity<typename handler_for<Worker, Message>::response> {};
 
-/// Takes the response to one message out of the `one_of` of all responses.
-template <class Response, class Responses>
-[[nodiscard]] result<Response> chosen(result<Responses>&& all) {
-  if constexpr (std::is_same_v<Response, Responses>) {
-    return std::move(all);
+/// Like `request_for`, but one of several `requests` keeps its type, so that it moves straight into its mailbox.
+template <class Worker, class Message>
+auto message_for(Message&& message) {
+  using request = typename handler_of<Worker>::request;
+  if constexpr (requires { requires request::template has<std::decay_t<Message>>; }) {
+    return std::forward<Message>(message);
   } else {
-    if (!all) return std::move(all).error();
-    if constexpr (requires { requires Responses::template has<Response>; }) {
-      if (auto* const response = std::get_if<Response>(&all->value)) return std::move(*response);
-    }
-    return error{errc::bad_input, "the actor has another type of response for this message"};
+    return request_for<Worker>(std::forward<Message>(message));
   }
-}
-
-template <class Response, class Responses>
-[[nodiscard]] result<Response> awaited_and_chosen(suspension::state& wait) {
-  return chosen<Response>(awaited<Responses>(wait));
 }
 
 /// A notice for `service_client::watch_key` that is made when its actor has ended.
@@ -111,8 +103,9 @@ class actor_ref {
   template <class Message>
   // NOLINTNEXTLINE(modernize-use-nodiscard): most callers can do nothing about the error
   error send(Message&& message) const {
-    auto request = detail::request_for<Worker>(std::forward<Message>(message));
-    return detail::post_message(*client_, request, attributes_);
+    auto sent = detail::message_for<Worker>(std::forward<Message>(message));
+    return detail::post_message<typename detail::handler_of<Worker>::request>(*client_, sent,
+                                                                              attributes_);
   }
   template <class Message>
   [[nodiscard]] error send_when_ready(Message&& message, time_limit max_time) const {
@@ -122,17 +115,16 @@ class actor_ref {
   }
   template <class Message>
   task<success> send_when_ready(Message&& message) const {
-    return detail::posting_task(
-        client_, detail::request_for<Worker>(std::forward<Message>(message)), attributes_);
+    return detail::posting_task<typename detail::handler_of<Worker>::request>(
+        client_, detail::message_for<Worker>(std::forward<Message>(message)), attributes_);
   }
 
   /// For `co_await`.
   template <class Message>
   auto call(Message&& message) const {
     using responses = typename detail::handler_of<Worker>::response;
-    return detail::call_task<response<Message>,
-                             &detail::awaited_and_chosen<response<Message>, responses>>(
-        plan(std::forward<Message>(message)));
+    return detail::call_task<response<Message>, responses>(
+        client_, detail::request_for<Worker>(std::forward<Message>(message)), attributes_);
   }
   /// Blocks. `limit` is a time or a `call_context`.
   template <class Message, class Limit>
@@ -213,10 +205,6 @@ class actor_ref {
   template <class Message>
   static detail::any_value content(Message&& message) {
     return detail::to_any(detail::request_for<Worker>(std::forward<Message>(message)));
-  }
-  template <class Message>
-  [[nodiscard]] detail::planned_call plan(Message&& message) const {
-    return {client_, content(std::forward<Message>(message)), attributes_};
   }
 
   std::shared_ptr<detail::service_client> client_;

@@ -55,8 +55,7 @@ class blocking_pool {
     using value = typename detail::response_of<decltype(as_result(work()))>::type;
     job wrapped{
         [work = std::forward<Work>(work)]() mutable { return detail::to_any(as_result(work())); }};
-    return unwrap<value>(detail::call_task<detail::any_value>(
-        {client_, detail::to_any(std::move(wrapped)), nullptr}));
+    return unwrap<value>(detail::call_task<detail::any_value>(client_, std::move(wrapped), nullptr));
   }
 
  private:

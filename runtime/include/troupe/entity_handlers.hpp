@@ -25,7 +25,19 @@ class handler_turn : public interface {
   /// Precedes a handler that takes a `reply`.
   [[nodiscard]] virtual std::shared_ptr<late_response> open_reply() = 0;
 
+  template <class Response, class Value>
+  void set_response(Value&& value) {
+    if constexpr (small_value::holds<Response>) {
+      if (room != nullptr) {
+        *response = room->emplace<Response>(std::forward<Value>(value));
+        return;
+      }
+    }
+    *response = make_transient<Response>(std::forward<Value>(value));
+  }
+
   any_value* response = nullptr;  // It gets the value after `succeeded`, and is null for a send.
+  small_value* room = nullptr;    // If it is set, a response that fits is there, and owns nothing.
   error failure;                  // after `failed`
   // The coroutine after `suspended`. It has not begun.
   owned_frame frame;
@@ -35,9 +47,8 @@ class handler_turn : public interface {
 
 template <class Task, class Response>
 [[nodiscard]] any_result result_of_task(task_frame& ended, bool has_reader) {
-  auto returned = Task::take(ended);
-  if (returned && !has_reader) return any_value();
-  return as_response<Response>(std::move(returned));
+  if (!has_reader && Task::has_succeeded(ended)) return any_value();
+  return as_response<Response>(Task::take(ended));
 }
 
 /// Calls the operator with the signature `Handler`. Its value becomes a `Response`, see `as_response`.
@@ -54,7 +65,7 @@ handler_turn::outcome run_in_turn(Worker& worker, const typename Handler::argume
   };
   [[maybe_unused]] const auto succeed = [&](auto&& returned) {
     // NOLINTNEXTLINE(bugprone-move-forwarding-reference): it is the handler's own value
-    if (turn.response != nullptr) *turn.response = make_transient<Response>(std::move(returned));
+    if (turn.response != nullptr) turn.set_response<Response>(std::move(returned));
     return handler_turn::outcome::succeeded;
   };
   if constexpr (Handler::is_coroutine) {

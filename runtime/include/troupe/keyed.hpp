@@ -59,7 +59,7 @@ struct keyed_options {
   // until older ones expire. It is at least 1. With `recovery = store` it is in the store, and the default is 16 GiB.
   std::optional<std::uint64_t> max_remembered_bytes = {};
   // Like `max_messages`, for the bytes of the large sends whose size is known: Protobuf messages, strings and containers.
-  std::uint64_t max_message_bytes = std::uint64_t{1} << 30U;
+  std::uint64_t max_waiting_bytes = std::uint64_t{1} << 30U;
 };
 
 /// A worker that belongs to one key. Its state is what `save` returns:
@@ -128,6 +128,12 @@ struct request_from<one_of<Message...>> {
 struct key_session : interface, key_lifetime {
   /// See `key_context::release`. It is called once at most, and only with `may_release`.
   virtual void release() {}
+  /// Moves the timers of the entity into `timers`.
+  virtual void fetch_timers() {}
+  [[nodiscard]] key_timers& all_timers() {
+    if (std::exchange(must_fetch_timers, false)) fetch_timers();
+    return timers;
+  }
 
   const std::string* key = nullptr;
   worker_scope* scope = nullptr;
@@ -138,6 +144,7 @@ struct key_session : interface, key_lifetime {
   bool may_release = false;
   bool is_erased = false;
   bool is_released = false;
+  bool must_fetch_timers = false;
   key_timers timers = {};
   std::vector<key_send> sends = {};
 };
@@ -360,7 +367,7 @@ class key_context {
   void set_timer(const std::string& timer_name, wall_time_point due, const Request& request) const {
     set_timer(timer_name, time_until(due), request);
   }
-  void cancel_timer(const std::string& timer_name) const { session_->timers.erase(timer_name); }
+  void cancel_timer(const std::string& timer_name) const { session_->all_timers().erase(timer_name); }
 
   /// Sends `request` to a key of a service if this request succeeds, and ignores the response. It is stored
   /// with the state, also after `erase`, and is repeated until it has arrived. Requests to one key keep

@@ -40,7 +40,7 @@ struct running_call {
 };
 
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
-inline constinit thread_local running_call* call_of_thread = nullptr;
+extern constinit thread_local running_call* call_of_thread;
 
 /// Makes a call that of this thread for as long as it exists.
 class call_scope {

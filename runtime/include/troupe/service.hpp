@@ -19,6 +19,7 @@
 #include <string>
 #include <type_traits>
 #include <utility>
+#include <variant>
 
 namespace troupe {
 
@@ -44,13 +45,18 @@ enum class send_mode : std::uint8_t {
   if_alive  // Like `plain`, but it begins no key.
 };
 
-/// What the runtime can do with a message whose type it does not know.
+/// What the runtime can do with a request whose type it does not know. The sender may have only the message within it.
 struct value_operations {
+  void destroy(void* value) const noexcept {
+    if (destructor != nullptr) destructor(value);
+  }
+
   std::size_t bytes;
-  void (*move)(void* from, void* storage) noexcept;
-  void (*destroy)(void* value) noexcept;
-  any_value (*share)(void* from);                   // moves it too
-  std::size_t (*size)(const void* value) = nullptr;  // see `held_bytes`; null if it is unknown
+  void (*move)(void* sent, void* storage) noexcept;
+  void (*move_back)(void* value, void* sent) noexcept;  // and destroys the value
+  void (*destructor)(void* value) noexcept;             // null if it has nothing to do
+  any_value (*share)(void* value);                      // moves it too
+  std::size_t (*size)(const void* value);               // see `held_bytes`; null if it is unknown
 };
 
 template <class T>
@@ -72,15 +78,41 @@ template <class T>
 }
 
 template <class T>
+void destroy_value(void* value) noexcept {
+  std::destroy_at(static_cast<T*>(value));
+}
+template <class T>
+[[nodiscard]] any_value share_value(void* value) {
+  return make_transient<T>(std::move(*static_cast<T*>(value)));
+}
+
+/// The `Part` that a value is, or that it has as a `one_of`. Null if it has another.
+template <class Part, class Whole>
+[[nodiscard]] Part* part_in(void* value) noexcept {
+  if constexpr (std::is_same_v<Part, Whole>) {
+    return static_cast<Part*>(value);
+  } else if constexpr (requires { requires Whole::template has<Part>; }) {
+    return std::get_if<Part>(&static_cast<Whole*>(value)->value);
+  } else {
+    return nullptr;
+  }
+}
+
+/// `Sent` is `T`, or one of its messages.
+template <class T, class Sent = T>
 inline constexpr value_operations operations_of{
     .bytes = sizeof(T),
-    .move = [](void* from,
-               void* storage) noexcept { ::new (storage) T(std::move(*static_cast<T*>(from))); },
-    .destroy = [](void* value) noexcept { std::destroy_at(static_cast<T*>(value)); },
-    .share = [](void* from) -> any_value {
-      return make_transient<T>(std::move(*static_cast<T*>(from)));
-    },
-    .size = size_function<T>()};
+    .move = [](void* sent,
+               void* storage) noexcept { ::new (storage) T(std::move(*static_cast<Sent*>(sent))); },
+    .move_back =
+        [](void* value, void* sent) noexcept {
+          destroy_value<Sent>(sent);
+          ::new (sent) Sent(std::move(*part_in<Sent, T>(value)));
+          destroy_value<T>(value);
+        },
+    .destructor = std::is_trivially_destructible_v<Sent> ? nullptr : &destroy_value<T>,
+    .share = &share_value<T>,
+    .size = has_known_size<Sent> ? size_function<T>() : nullptr};
 
 template <class T>
 concept moves_into_message =
@@ -122,8 +154,9 @@ class service_client : public interface {
     return post(with_size(operations.share(message), operations.size), attributes,
                 send_mode::plain);
   }
-  /// Like `post_moved` with `send_mode::if_room`, for the usual case. After false, `message` has its value, and `post` must decide.
-  [[nodiscard]] virtual bool try_post(void* /*message*/, const value_operations& /*operations*/) {
+  /// Like `post_moved` without attributes, for the usual case. After false, `sent` has its value, and one of those two must decide.
+  [[nodiscard]] virtual bool try_post(void* /*sent*/, const value_operations& /*operations*/,
+                                      bool /*sender_waits*/) {
     return false;
   }
   /// The client of one key of the service, or null if it has none. `nullopt` asks for a key that was never used.
@@ -136,11 +169,9 @@ class service_client : public interface {
   [[nodiscard]] virtual std::shared_ptr<service_client> by_routing_key() const { return nullptr; }
   /// It is empty unless this is the client of a key.
   [[nodiscard]] virtual std::string_view key_name() const { return {}; }
-  /// Sends a call for which `frame` waits, and resumes that with the response. Returns null to leave it to `send`.
-  [[nodiscard]] virtual std::shared_ptr<suspension::state> send_awaited(planned_call& /*call*/,
-                                                                        task_frame& /*frame*/) {
-    return nullptr;
-  }
+  /// Sends a call for which `frame` waits, and resumes that with the response. It leaves `wait` null to leave it to `send`.
+  virtual void send_awaited(planned_call& /*call*/, task_frame& /*frame*/,
+                            std::shared_ptr<suspension::state>& /*wait*/) {}
   /// See `actor_ref::watch`.
   [[nodiscard]] virtual error watch_key(const std::shared_ptr<service_client>& /*watcher*/,
                                         const any_value& /*notice*/) {
@@ -158,26 +189,38 @@ class service_client : public interface {
   [[nodiscard]] virtual service_address address() const { return {{}, this}; }
 };
 
-/// Moves from the message.
-template <class T>
-[[nodiscard]] error post_message(service_client& client, T& message,
-                                 const shared_attributes& attributes) {
-  if constexpr (moves_into_message<T>) {
-    return client.post_moved(std::addressof(message), operations_of<T>, attributes);
+template <class Request, class Sent>
+[[nodiscard, gnu::noinline]] error post_request(service_client& client, Sent& sent,
+                                                const shared_attributes& attributes) {
+  Request&& request = std::move(sent);  // A message becomes a temporary `one_of`.
+  if constexpr (moves_into_message<Request>) {
+    return client.post_moved(std::addressof(request), operations_of<Request>, attributes);
   } else {
-    return client.post(to_message(std::move(message)), attributes, send_mode::plain);
+    return client.post(to_message(std::move(request)), attributes, send_mode::plain);
   }
 }
 
+/// Moves from `sent`, which is a `Request` or one of its messages.
+template <class Request, class Sent>
+[[nodiscard, gnu::always_inline]] inline error post_message(service_client& client, Sent& sent,
+                                 const shared_attributes& attributes) {
+  if constexpr (moves_into_message<Request>) {
+    if (!attributes && client.try_post(std::addressof(sent), operations_of<Request, Sent>, false))
+        [[likely]]
+      return {};
+  }
+  return post_request<Request>(client, sent, attributes);
+}
+
 template <class Frame>
-void destroy_frame(task_frame& frame) noexcept {
+[[gnu::flatten]] void destroy_frame(task_frame& frame) noexcept {
   Frame* const own = &static_cast<Frame&>(frame);
   std::destroy_at(own);
   spare_allocator<Frame>::deallocate(own, 1);
 }
 
 template <class Frame, class... Argument>
-[[nodiscard]] Frame* make_frame(Argument&&... arguments) {
+[[nodiscard, gnu::always_inline]] inline Frame* make_frame(Argument&&... arguments) {
   constexpr auto free = [](Frame* memory) { spare_allocator<Frame>::deallocate(memory, 1); };
   std::unique_ptr<Frame, decltype(free)> memory(spare_allocator<Frame>::allocate(1));
   std::construct_at(memory.get(), std::forward<Argument>(arguments)...);
@@ -188,12 +231,8 @@ template <class Frame, class... Argument>
 [[nodiscard]] error post_when_ready(const planned_call& message, duration max_time);
 task<success> post_task(planned_call message);
 
-/// `service_client::try_post`, unless it is time for the running coroutine to let others run.
-[[nodiscard]] bool try_post_in_task(service_client& client, void* message,
-                                    const value_operations& operations);
-
 /// The frame of a task that is one `send_when_ready`. It needs a coroutine only if it must wait.
-template <class T>
+template <class Request, class T>
 class send_frame final : public task_value<success> {
  public:
   send_frame(const std::shared_ptr<service_client>& client, T&& message,
@@ -205,15 +244,21 @@ class send_frame final : public task_value<success> {
  private:
   static bool begin(task_frame& frame) {
     auto& own = static_cast<send_frame&>(frame);
-    if constexpr (moves_into_message<T>) {
-      if (!own.attributes_ &&
-          try_post_in_task(*own.client_, std::addressof(own.message_), operations_of<T>)) {
-        own.value.emplace(success{});
+    if constexpr (moves_into_message<Request>) {
+      std::uint32_t& sends_left = frame.context().scope()->sends_until_yield;
+      if (!own.attributes_ && sends_left > 0 &&
+          own.client_->try_post(std::addressof(own.message_), operations_of<Request, T>, true)) [[likely]] {
+        --sends_left;
+        own.succeed(success{});
         return true;
       }
     }
+    return begin_waiting(own);
+  }
+  [[gnu::noinline]] static bool begin_waiting(send_frame& own) {
     own.waiting_ = std::move(
-        post_task({own.client_, to_message(std::move(own.message_)), own.attributes_}).frame());
+        post_task({own.client_, to_message<Request>(std::move(own.message_)), own.attributes_})
+            .frame());
     own.waiting_->max_time = own.max_time;
     if (!own.waiting_->start_under(own)) return false;
     finish(own);
@@ -231,10 +276,10 @@ class send_frame final : public task_value<success> {
   owned_frame waiting_;
 };
 
-template <class T>
+template <class Request, class T>
 task<success> posting_task(const std::shared_ptr<service_client>& client, T message,
                            const shared_attributes& attributes) {
-  return task<success>(make_frame<send_frame<T>>(client, std::move(message), attributes));
+  return task<success>(make_frame<send_frame<Request, T>>(client, std::move(message), attributes));
 }
 
 /// Answers every call with `unavailable`, at once. It is always the same object.
@@ -271,12 +316,17 @@ template <class Response, class AnyResult = any_result>
   }
 }
 
-/// Like `typed`, and moves from a value that the wait owns.
-template <class Response>
-[[nodiscard]] result<Response> awaited(suspension::state& wait) {
-  any_result& response = wait.response.value();
-  if (!wait.owns_response) return typed<Response>(std::move(response));
-  return std::move(*static_cast<Response*>(const_cast<void*>(response->get())));
+/// Takes the response to one message out of the `one_of` of all responses.
+template <class Response, class Responses>
+[[nodiscard]] result<Response> chosen(result<Responses>&& all) {
+  if constexpr (std::is_same_v<Response, Responses>) {
+    return std::move(all);
+  } else {
+    if (!all) return std::move(all).error();
+    if (auto* const response = part_in<Response, Responses>(std::addressof(*all)))
+      return std::move(*response);
+    return error{errc::bad_input, "the actor has another type of response for this message"};
+  }
 }
 
 /// A call that is part of the request of this context. See `call_context::nested_origin` for `waits`.
@@ -292,11 +342,14 @@ template <class Response>
           .origin = context.nested_origin(waits)};
 }
 
-/// The frame of a task that is one call. `Convert` gives its response its type.
-template <class Response, result<Response> (*Convert)(suspension::state&)>
+/// The frame of a task that is one call to a service with `Responses`.
+template <class Response, class Responses>
 class call_frame final : public task_value<Response> {
  public:
-  explicit call_frame(planned_call&& plan) noexcept : wait_(std::move(plan)) {
+  template <class Request>
+  call_frame(const std::shared_ptr<service_client>& client, Request&& request,
+             const shared_attributes& attributes)
+      : wait_(client, std::forward<Request>(request), attributes) {
     this->steps = &own_steps;
   }
 
@@ -307,16 +360,32 @@ class call_frame final : public task_value<Response> {
   }
   static void finish(task_frame& frame) {
     auto& own = static_cast<call_frame&>(frame);
-    own.value.emplace(Convert(own.wait_.outcome()));
+    const std::shared_ptr<suspension::state> wait = own.wait_.end();
+    any_result& response = wait->response.value();
+    if (wait->owns_response) {
+      if (auto* const found = part_in<Response, Responses>(const_cast<void*>(response->get())))
+        return own.succeed(std::move(*found));
+    }
+    own.copy_from(response);
+  }
+  [[gnu::noinline]] void copy_from(any_result& response) {
+    if constexpr (std::is_same_v<Response, Responses> && is_copyable<Response>()) {
+      if (response) {
+        this->value.emplace(*static_cast<const Response*>(response->get()));
+        return;
+      }
+    }
+    this->value.emplace(chosen<Response>(typed<Responses>(std::move(response))));
   }
   static constexpr task_frame::operations own_steps{&begin, &finish, &destroy_frame<call_frame>};
 
   awaited_call wait_;
 };
 
-template <class Response, result<Response> (*Convert)(suspension::state&) = &awaited<Response>>
-task<Response> call_task(planned_call&& call) {
-  return task<Response>(make_frame<call_frame<Response, Convert>>(std::move(call)));
+template <class Response, class Responses = Response, class Request>
+task<Response> call_task(const std::shared_ptr<service_client>& client, Request&& request,
+                         const shared_attributes& attributes) {
+  return task<Response>(make_frame<call_frame<Response, Responses>>(client, std::forward<Request>(request), attributes));
 }
 
 }  // namespace detail
@@ -428,7 +497,7 @@ class service {
   /// has neither its deadline nor its cancellation. If that handler is of a class with `save`, the message leaves only when
   /// its request has succeeded. See docs/guides/actors.md.
   error send(Request message) const {
-    return detail::post_message(*client_, message, attributes_);
+    return detail::post_message<Request>(*client_, message, attributes_);
   }
 
   /// Like `send`, but blocks while the receiver has many messages. After `max_time` it returns `deadline_exceeded`.
@@ -438,7 +507,7 @@ class service {
   }
   /// The same for `co_await`, until the deadline of the task.
   task<success> send_when_ready(const Request& message) const {
-    return detail::posting_task<Request>(client_, message, attributes_);
+    return detail::posting_task<Request, Request>(client_, message, attributes_);
   }
   task<success> send_when_ready(Request&& message) const {
     return detail::posting_task<Request>(client_, std::move(message), attributes_);
@@ -459,8 +528,9 @@ class service {
   [[nodiscard]] const detail::shared_attributes& attributes() const noexcept { return attributes_; }
 
  private:
-  task<Response> task_of(Request request) const {
-    return detail::call_task<Response>({client_, detail::to_any(std::move(request)), attributes_});
+  template <class Value>
+  task<Response> task_of(Value&& request) const {
+    return detail::call_task<Response>(client_, std::forward<Value>(request), attributes_);
   }
 
   /// Moves from `request` and `done`.

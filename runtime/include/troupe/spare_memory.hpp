@@ -25,7 +25,7 @@ class spare_blocks {
     block* next;
   };
 
-  [[nodiscard]] void* take(std::size_t bytes) {
+  [[nodiscard, gnu::always_inline]] void* take(std::size_t bytes) {
     if (bytes > max_bytes) [[unlikely]]
       return ::operator new(bytes);
     size_class& spare = classes_[index_of(bytes)];
@@ -35,7 +35,7 @@ class spare_blocks {
     return std::exchange(spare.first, spare.first->next);
   }
   /// `bytes` is what `take` has got.
-  void put(void* memory, std::size_t bytes) noexcept {
+  [[gnu::always_inline]] void put(void* memory, std::size_t bytes) noexcept {
     if (bytes > max_bytes) [[unlikely]]
       return ::operator delete(memory);
     size_class& spare = classes_[index_of(bytes)];
@@ -71,7 +71,7 @@ class spare_blocks {
 };
 
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
-inline constinit thread_local spare_blocks blocks_of_thread;
+extern constinit thread_local spare_blocks blocks_of_thread;
 
 template <class T>
 struct spare_allocator {
@@ -97,6 +97,17 @@ struct spare_allocator {
     }
   }
   friend bool operator==(spare_allocator /*a*/, spare_allocator /*b*/) noexcept { return true; }
+};
+
+/// The base of a class whose objects `new` puts into such blocks.
+struct transient {
+  // NOLINTNEXTLINE(misc-new-delete-overloads): the one with the size is its partner
+  [[nodiscard, gnu::always_inline]] static void* operator new(std::size_t bytes) {
+    return blocks_of_thread.take(bytes);
+  }
+  [[gnu::always_inline]] static void operator delete(void* memory, std::size_t bytes) noexcept {
+    blocks_of_thread.put(memory, bytes);
+  }
 };
 
 /// Like `std::make_shared`.

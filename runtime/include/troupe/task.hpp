@@ -29,7 +29,17 @@ namespace detail {
 
 template <class T>
 struct task_value : task_frame {
+  task_value() = default;
+  task_value(const task_value&) = delete;
+  task_value& operator=(const task_value&) = delete;
+  [[gnu::always_inline]] ~task_value() = default;
+
   void return_value(result<T> returned) { value.emplace(std::move(returned)); }
+  /// For a task that has no value yet.
+  void succeed(T&& returned) {
+    if (value) std::unreachable();
+    value.emplace(std::move(returned));
+  }
   std::optional<result<T>> value;
 };
 template <>
@@ -49,6 +59,11 @@ class [[nodiscard]] task : public detail::awaitable {
   using value_type = std::conditional_t<std::is_void_v<T>, success, T>;
 
   struct promise_type : detail::task_value<T> {
+    promise_type() = default;
+    promise_type(const promise_type&) = delete;
+    promise_type& operator=(const promise_type&) = delete;
+    [[gnu::always_inline]] ~promise_type() = default;
+
     task get_return_object() {
       this->handle = std::coroutine_handle<promise_type>::from_promise(*this);
       return task(this);
@@ -75,16 +90,30 @@ class [[nodiscard]] task : public detail::awaitable {
   result<value_type> await_resume() { return take(*frame_); }
 
   [[nodiscard]] detail::owned_frame& frame() noexcept { return frame_; }
-  static result<value_type> take(detail::task_frame& ended) {
-    if (ended.thrown) std::rethrow_exception(ended.thrown);
-    auto& value = static_cast<detail::task_value<T>&>(ended).value;
-    if (!value) return *ended.interruption;
-    return *std::move(value);
+  [[gnu::always_inline]] static result<value_type> take(detail::task_frame& ended) {
+    auto& own = static_cast<detail::task_value<T>&>(ended);
+    if (!has_succeeded(own)) [[unlikely]]
+      return failure_of(own);
+    return std::move(**own.value);
+  }
+  [[gnu::always_inline]] static bool has_succeeded(detail::task_frame& ended) noexcept {
+    const auto& own = static_cast<detail::task_value<T>&>(ended);
+    return !own.thrown && own.value && own.value->has_value();
   }
   /// Takes over the frame.
   explicit task(detail::task_value<T>* frame) noexcept : frame_(frame) {}
+  task(task&&) noexcept = default;
+  task& operator=(task&&) noexcept = default;
+  task(const task&) = delete;
+  task& operator=(const task&) = delete;
+  [[gnu::always_inline]] ~task() = default;
 
  private:
+  [[gnu::noinline]] static result<value_type> failure_of(detail::task_value<T>& ended) {
+    if (ended.thrown) std::rethrow_exception(ended.thrown);
+    return ended.value ? std::move(*ended.value).error() : *ended.interruption;
+  }
+
   detail::owned_frame frame_;
 };
 

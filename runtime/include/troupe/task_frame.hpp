@@ -5,7 +5,10 @@
 
 #include <troupe/worker.hpp>
 
+#include <array>
 #include <coroutine>
+#include <cstddef>
+#include <cstring>
 #include <exception>
 #include <functional>
 #include <list>
@@ -13,6 +16,7 @@
 #include <optional>
 #include <stop_token>
 #include <type_traits>
+#include <utility>
 #include <vector>
 
 namespace troupe::detail {
@@ -25,7 +29,7 @@ struct awaitable {
 class awaited_sleep;
 
 /// The state of a task: the promise of a coroutine, or one call or send.
-class task_frame {
+class task_frame : public transient {
  public:
   /// Whom a task tells that it has ended. The function may destroy the frame.
   struct continuation {
@@ -40,13 +44,12 @@ class task_frame {
     void (*destroy)(task_frame& frame) noexcept;
   };
 
-  // NOLINTNEXTLINE(misc-new-delete-overloads): the one with the size is its partner
-  [[nodiscard]] static void* operator new(std::size_t bytes) {
-    return blocks_of_thread.take(bytes);
-  }
-  static void operator delete(void* memory, std::size_t bytes) noexcept {
-    blocks_of_thread.put(memory, bytes);
-  }
+  // NOLINTNEXTLINE(modernize-use-equals-default): that would be deleted because of `call_`
+  task_frame() noexcept {}
+  [[gnu::always_inline]] ~task_frame() = default;
+  task_frame(const task_frame&) = delete;
+  task_frame& operator=(const task_frame&) = delete;
+
   [[nodiscard]] static std::suspend_always initial_suspend() noexcept { return {}; }
   [[nodiscard]] static std::suspend_always final_suspend() noexcept { return {}; }
   void unhandled_exception() noexcept { thrown = std::current_exception(); }
@@ -59,11 +62,28 @@ class task_frame {
   /// Returns true if the task has ended without a wait. Otherwise `on_end` is called later. `inherited` must outlive the frame.
   [[nodiscard]] bool start(const call_context& inherited, continuation on_end);
   /// The same for a task that another one awaits.
-  [[nodiscard]] bool start_under(task_frame& parent);
+  [[nodiscard, gnu::always_inline]] bool start_under(task_frame& parent) {
+    const continuation on_end{&resume_parent, &parent};
+    if (steps == nullptr || is_shielded) return start(parent.context(), on_end);
+    context_ = parent.context_;
+    on_end_ = on_end;
+    return steps->start(*this);
+  }
+  /// Like `start`, for a coroutine whose context this thread is running under `call`.
+  [[nodiscard]] bool start_within(const call_context& inherited, const running_call& call,
+                                  continuation on_end) {
+    if (steps != nullptr || max_time) [[unlikely]]
+      return start(inherited, on_end);
+    context_ = &inherited;
+    on_end_ = on_end;
+    std::construct_at(&call_, call);
+    run();
+    return handle.done();
+  }
   void resume();
   /// Ends the task where it waits.
   void interrupt(error reason);
-  void destroy() noexcept {
+  [[gnu::always_inline]] void destroy() noexcept {
     steps == nullptr ? std::coroutine_handle<>(handle).destroy() : steps->destroy(*this);
   }
   [[nodiscard]] const call_context& context() const noexcept { return *context_; }
@@ -78,19 +98,49 @@ class task_frame {
   bool is_shielded = false;
 
  private:
+  static void resume_parent(void* parent, task_frame& ended);
   void derive_context();
-  void run();
+  void run() {
+    const call_scope in_call(call_);
+    handle.resume();
+  }
 
   const call_context* context_ = nullptr;
   std::unique_ptr<const call_context> own_context_;
   continuation on_end_;
-  running_call call_;  // Each frame has its own, so that the spans of parallel tasks do not nest.
+  union {
+    running_call
+        call_;  // Each coroutine has its own from its start, so that the spans of parallel tasks do not nest.
+  };
 };
 
-struct frame_deleter {
-  void operator()(task_frame* frame) const noexcept { frame->destroy(); }
+/// Like a `std::unique_ptr`, whose destructor the compiler would call out of line twice for each `co_await`.
+class owned_frame {
+ public:
+  owned_frame() = default;
+  explicit owned_frame(task_frame* frame) noexcept : frame_(frame) {}
+  owned_frame(owned_frame&& other) noexcept : frame_(std::exchange(other.frame_, nullptr)) {}
+  owned_frame& operator=(owned_frame&& other) noexcept {
+    reset(std::exchange(other.frame_, nullptr));
+    return *this;
+  }
+  owned_frame(const owned_frame&) = delete;
+  owned_frame& operator=(const owned_frame&) = delete;
+  [[gnu::always_inline]] ~owned_frame() {
+    if (frame_ != nullptr) frame_->destroy();
+  }
+
+  void reset(task_frame* next = nullptr) noexcept {
+    if (task_frame* const old = std::exchange(frame_, next)) old->destroy();
+  }
+  [[nodiscard]] task_frame* get() const noexcept { return frame_; }
+  [[nodiscard]] explicit operator bool() const noexcept { return frame_ != nullptr; }
+  [[nodiscard]] task_frame& operator*() const noexcept { return *frame_; }
+  [[nodiscard]] task_frame* operator->() const noexcept { return frame_; }
+
+ private:
+  task_frame* frame_ = nullptr;
 };
-using owned_frame = std::unique_ptr<task_frame, frame_deleter>;
 
 /// A wait for something outside of the worker. What arrives after the frame was destroyed is dropped.
 class suspension : public awaitable {
@@ -140,6 +190,34 @@ inline awaited_sleep task_frame::await_transform(sleep_time time) {
   return awaited_sleep(time.value);
 }
 
+/// Memory for a request or response that may be copied as bytes. It saves an allocation.
+struct small_value {
+  static constexpr std::size_t size = 16;
+  template <class T>
+  static constexpr bool holds =
+      std::is_trivially_copyable_v<T> && sizeof(T) <= size && alignof(T) <= alignof(void*);
+
+  /// The results of these two own nothing.
+  template <class T, class Value>
+  [[nodiscard]] any_value emplace(Value&& value) {
+    return {any_value(), ::new (bytes.data()) T(std::forward<Value>(value))};
+  }
+  [[nodiscard]] any_value copy(const any_value& small) noexcept {
+    return {any_value(), std::memcpy(bytes.data(), small.get(), size)};
+  }
+  [[nodiscard]] static bool is_small(const any_value& value) noexcept {
+    return value.use_count() == 0;
+  }
+  /// Takes a value that is not null, and returns one that may outlive its `small_value`.
+  [[nodiscard]] static any_value lasting(any_value value) {
+    if (!is_small(value)) return value;
+    const auto shared = make_transient<small_value>();
+    return {shared, shared->copy(value).get()};
+  }
+
+  alignas(void*) std::array<std::byte, size> bytes;
+};
+
 class service_client;
 
 struct planned_call {
@@ -151,12 +229,30 @@ struct planned_call {
 /// The part of a task that is one call, and so needs no coroutine.
 class awaited_call : public suspension {
  public:
-  explicit awaited_call(planned_call&& plan) noexcept : plan_(std::move(plan)) {}
+  template <class Request>
+  awaited_call(const std::shared_ptr<service_client>& client, Request&& request,
+               const shared_attributes& attributes)
+      : plan_{client, keep(std::forward<Request>(request)), attributes} {}
+  awaited_call(const awaited_call&) = delete;
+  awaited_call& operator=(const awaited_call&) = delete;
+  ~awaited_call() = default;
 
   void begin(task_frame& frame);
-  [[nodiscard]] state& outcome() const noexcept { return *state_; }
+  /// For a wait that has its response.
+  [[nodiscard]] std::shared_ptr<state> end() noexcept { return std::move(state_); }
 
  private:
+  template <class Value, class Request = std::remove_cvref_t<Value>>
+  [[nodiscard]] any_value keep(Value&& request) {
+    if constexpr (small_value::holds<Request>) {
+      return room_.emplace<Request>(std::forward<Value>(request));
+    } else {
+      return make_transient<Request>(std::forward<Value>(request));
+    }
+  }
+  void send(task_frame& frame);
+
+  small_value room_;  // for the request
   planned_call plan_;
 };
 

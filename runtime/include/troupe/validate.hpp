@@ -15,6 +15,12 @@
 
 namespace troupe::detail {
 
+struct checked_request {
+  const void* content = nullptr;
+  time_point deadline;
+  time_point now;
+};
+
 /// A `validate::rules` without its types.
 struct any_rules {
   template <class... Arguments>
@@ -29,7 +35,7 @@ struct any_rules {
 
   const std::type_info* request_type = &typeid(void);
   const std::type_info* response_type = &typeid(void);  // `void` fits every service
-  std::vector<rule<intercepted_call>> before = {};
+  std::vector<rule<checked_request>> before = {};
   std::vector<resource> resources = {};
   std::vector<rule<intercepted_call, call_response>> after = {};
 };
@@ -91,8 +97,8 @@ void expect(Simulation& world, const std::optional<violation>& violated) {
 /// The rules of a service. Each function that adds one returns the object, so that they can be
 /// chained. `Response` is needed only for `response`.
 ///
-/// `get` is a pointer to a member, or a function of the request or response. Such functions run on
-/// the router and must not block. If one throws, a rule that may reject the call fails it with
+/// `get` is a pointer to a member, or a function of the request or response. Such functions run one at a time
+/// on the shared threads, perhaps twice for a request, and must not block. If one throws, a rule that may reject the call fails it with
 /// `crashed`, and any other counts a violation.
 template <class Request, class Response = void>
 class rules {
@@ -111,15 +117,16 @@ class rules {
   /// Each request must pass `check`, which returns a std::optional<violation>.
   template <std::invocable<const Request&> Check>
   rules& request(const std::string& subject, Check check) {
-    rules_.before.push_back({subject, [check = std::move(check)](const intercepted_call& call) {
-                               return check(request_of(call));
-                             }});
+    rules_.before.push_back(
+        {subject, [check = std::move(check)](const detail::checked_request& call) {
+           return check(*static_cast<const Request*>(call.content));
+         }});
     return *this;
   }
   /// Bounds the time that a call has left when it arrives.
   rules& deadline(const deadline_bounds& bounds) {
-    rules_.before.push_back({bounds.subject(), [bounds](const intercepted_call& call) {
-                               return bounds.check(call.deadline(), call.now());
+    rules_.before.push_back({bounds.subject(), [bounds](const detail::checked_request& call) {
+                               return bounds.check(call.deadline, call.now);
                              }});
     return *this;
   }

@@ -154,11 +154,14 @@ class worker_scope : public interface {
   /// Null if no node has made it, as in the process of an isolated worker.
   [[nodiscard]] virtual task_scope* as_task_scope() noexcept { return nullptr; }
 
+  static constexpr std::uint32_t sends_between_yields = 1023;
+
   rng random;
   const std::stop_token stop;
   const logger log;
   shared_attributes as_caller = {};  // names its service, for nested calls that have no caller
   std::shared_ptr<tracer> traces = {};
+  std::uint32_t sends_until_yield = sends_between_yields;  // of `send_when_ready`
   std::uint32_t service_id = 0;  // the same on all nodes, and for all versions
   std::atomic<std::uint32_t>* awaited_calls =
       nullptr;  // of its open requests, if the worker counts them
@@ -243,6 +246,7 @@ class call_context {
   [[nodiscard]] const std::shared_ptr<detail::worker_scope>& scope() const noexcept {
     return scope_;
   }
+  [[nodiscard]] const detail::shared_attributes& own_attributes() const noexcept { return attributes_; }
   [[nodiscard]] detail::shared_attributes nested_attributes() const {
     if (attributes_ && (!attributes_->idempotency_key.empty() || attributes_->stream)) {
       return detail::merged(detail::without_key_and_stream(attributes_),

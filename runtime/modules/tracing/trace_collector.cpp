@@ -16,8 +16,8 @@ trace_collector::trace_collector(const module_context& node, const exporter_setu
                                  std::uint64_t memory_bytes,
                                  std::function<void()> on_simulated_step)
     : node_(node),
-      feed_(detail::open_feed_with_failure_texts(node.parts,
-                                                 {memory_bytes / 8, std::move(on_simulated_step)})),
+      feed_(detail::open_collector_feed(node.parts,
+                                        {memory_bytes / 8, std::move(on_simulated_step)})),
       process_(std::make_shared<resource>(
           resource{.program = node.parts.is_simulated ? "simulation" : "troupe",
                    .node = feed_->node_name()})),
@@ -33,6 +33,7 @@ trace_collector::trace_collector(const module_context& node, const exporter_setu
 void trace_collector::renew() {
   batch_.clear();
   tail_ = {};
+  brief_calls_ = {};
   tail_.configure(tail_rules_);
   store_ = {};
   store_.configure(memory_bytes_ / 8 * 3);
@@ -56,15 +57,17 @@ void trace_collector::define_metrics() {
   };
   spans("kept", [this] { return kept_spans_; });
   spans("not_collected", [this] { return feed_->dropped(); });
-  spans("not_decided", [this] { return tail_.dropped().spans_without_room; });
+  spans("not_decided",
+        [this] { return tail_.dropped().spans_without_room + brief_calls_.spans_without_room(); });
   spans("trace_full", [this] { return spans_of_full_traces_; });
   metrics.observable_counter(
       "troupe_tracing_traces_over_rate_total",
       "Failed or slow traces that were not kept because of tracing.error_rate",
       locked([this] { return tail_.dropped().traces_over_rate; }));
   metrics.observable_gauge(
-      "troupe_tracing_memory_bytes", "Memory of the spans that wait or are kept",
-      locked([this] { return tail_.bytes() + store_.bytes() + queue_.bytes(); }));
+      "troupe_tracing_memory_bytes", "Memory of the spans that wait or are kept", locked([this] {
+        return tail_.bytes() + brief_calls_.bytes() + store_.bytes() + queue_.bytes();
+      }));
   if (!exports_) return;
   spans("exported", [this] { return queue_.totals().sent; });
   spans("export_queue_full", [this] { return queue_.totals().without_room; });
@@ -121,9 +124,21 @@ void trace_collector::collect() {
     const duration offset = current_offset();
     if (std::chrono::abs(offset - wall_clock_offset_) > period) wall_clock_offset_ = offset;
   }
-  feed_->take([this](const ended_span& ended) { add_to_batch(ended); });
+  const auto add = [this](const ended_span& ended) { add_to_batch(ended); };
+  feed_->take(add);
+  sample_batch(feed_->take_announced(), now);
+  for (const brief_call& kept : brief_calls_.add(feed_->take_brief_calls(), tail_))
+    feed_->expand(kept, add);
+  if (!batch_.empty()) sample_batch({}, now);
+  const std::size_t room = tail_rules_.max_bytes;
+  brief_calls_.expire(now.time_since_epoch() - tail_rules_.wait,
+                      room - std::min(tail_.bytes(), room / 2));
+  is_half_written_ = false;
+}
+
+void trace_collector::sample_batch(const std::vector<kept_trace>& from_members, time_point now) {
   auto [kept, for_members] =
-      tail_.add(batch_, feed_->take_announced(), now.time_since_epoch() + wall_clock_offset_);
+      tail_.add(batch_, from_members, now.time_since_epoch() + wall_clock_offset_);
   feed_->announce_kept(for_members);
   for (const span& each : kept) {
     const bool has_room = store_.add(each);
@@ -132,7 +147,6 @@ void trace_collector::collect() {
     feed_->offer_exemplar(numbers_.at(each.source), each.trace, each.elapsed(), each.end);
     if (exports_) queue_.add(each, now);
   }
-  is_half_written_ = false;
 }
 
 void trace_collector::collect_if_due() {

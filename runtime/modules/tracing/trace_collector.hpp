@@ -12,7 +12,9 @@
 
 #include "actors/modules/tracing/tail_sampler.hpp"
 #include "actors/modules/tracing/trace_store.hpp"
+#include "actors/modules/tracing/waiting_brief_calls.hpp"
 #include "runtime/modules/tracing/otlp_exporter.hpp"
+#include "runtime/shared/failure_spans.hpp"
 
 namespace troupe::tracing {
 
@@ -20,7 +22,8 @@ namespace troupe::tracing {
 /// exporter. No request ever waits for it. Thread-safe.
 ///
 /// Of `tracing.memory_bytes`, the feed has two buffers of an eighth, the tail sampler a quarter, the store three
-/// eighths and the queue of the exporter one. The batch that is being collected is a copy of one buffer.
+/// eighths and the queue of the exporter one. The batch that is being collected is a copy of one buffer. Brief calls wait in
+/// what the tail sampler leaves, and at least in an eighth.
 class trace_collector {
  public:
   static constexpr duration period = std::chrono::milliseconds(100);
@@ -54,10 +57,11 @@ class trace_collector {
   void define_metrics();
   void renew();
   void add_to_batch(const ended_span& ended);
+  void sample_batch(const std::vector<kept_trace>& from_members, time_point now);
   [[nodiscard]] duration current_offset() const;
 
   const module_context node_;
-  const std::unique_ptr<span_feed> feed_;
+  const std::unique_ptr<detail::collector_feed> feed_;
   const std::shared_ptr<resource> process_;
   const std::uint64_t memory_bytes_;
   const bool exports_;
@@ -73,6 +77,7 @@ class trace_collector {
   std::unordered_map<const operation*, std::uint32_t> numbers_;
   std::vector<span> batch_;
   tail_sampler tail_;
+  waiting_brief_calls brief_calls_;
   trace_store store_;
   export_queue queue_;
   std::uint64_t kept_spans_ = 0;

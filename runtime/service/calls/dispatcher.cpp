@@ -45,17 +45,17 @@ void claim(worker_queue& queue, std::uint64_t sequence) {
   if (!queue.skips_next) queue.claimed = sequence;
 }
 
-bool only_counts(const service_policies& policies) {
-  if (policies.batch_counts || !policies.chain) return false;
-  const auto& links = policies.chain->links;
-  return links.size() == (policies.breaker ? 2U : 1U) && links.front().code == policies.metrics &&
-         (!policies.breaker || links.back().code == policies.breaker);
+/// The interceptors beside the metrics and the breaker.
+std::size_t other_interceptors(const service_policies& policies) {
+  return policies.chain->links.size() - (policies.breaker ? 2U : 1U);
 }
 
 }  // namespace
 
 dispatcher::dispatcher(const service_policies& policies)
-    : only_counts_(only_counts(policies)),
+    : only_checks_(!policies.batch_counts && policies.chain &&
+                   other_interceptors(policies) == policies.chain->checks.size()),
+      only_counts_(only_checks_ && policies.chain->checks.empty()),
       metrics_(policies.metrics),
       breaker_(policies.breaker),
       batch_options_(policies.batch),
@@ -175,7 +175,7 @@ inline void dispatcher::end_round(lock& hold) {
 
 [[gnu::noinline]] void dispatcher::publish_pressure() {
   const bool is_needed =
-      !only_counts_ || !router_ || !transport_ || transport_->router().is_under_pressure();
+      !only_checks_ || !router_ || !transport_ || transport_->router().is_under_pressure();
   if (needs_permits_.load(std::memory_order_relaxed) != is_needed) needs_permits_ = is_needed;
 }
 

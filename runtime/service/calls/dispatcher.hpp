@@ -142,7 +142,9 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   void crash();
   void wake_router(lock& hold);
 
-  const bool only_counts_;  // It has no batches, and no interceptors but the next two.
+  const bool
+      only_checks_;  // It has no batches, and no interceptors but the next two and `chain::checks`.
+  const bool only_counts_;  // It has none of those checks either.
   const std::shared_ptr<service_metrics> metrics_;
   const std::shared_ptr<breaker_gate> breaker_;  // may be null
   const service_batch batch_options_;

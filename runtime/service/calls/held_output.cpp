@@ -36,7 +36,8 @@ struct alignas(std::max_align_t) held_send : held_effect {
       count_loss(static_cast<hosted_client&>(*own.receiver), *problem);
     } else {  // The receiver counts its errors.
       const call_scope in_call(own.sender);
-      std::ignore = own.receiver->post_moved(&own + 1, operations, own.attributes);
+      if (own.attributes || !own.receiver->try_post(&own + 1, operations, false))
+        std::ignore = own.receiver->post_moved(&own + 1, operations, own.attributes);
     }
     operations.destroy(&own + 1);
     std::destroy_at(&own);

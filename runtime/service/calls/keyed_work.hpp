@@ -85,7 +85,7 @@ struct running_key {
   service_client* client = nullptr;  // its cell
 };
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
-inline constinit thread_local running_key key_of_thread;
+[[gnu::tls_model("local-dynamic")]] inline constinit thread_local running_key key_of_thread;
 
 /// Exists while this thread sends a call that a coroutine waits for.
 struct awaiting_key {

@@ -41,7 +41,7 @@ bool holds_key_of(const service_client& receiver, const call_context& context) {
 
 }  // namespace
 
-/// Suspends one in 256 times, so that a loop of awaited sends lets its receiver and others run. It gives the
+/// Suspends one in 1,024 times, so that a loop of awaited sends lets its receiver and others run. It gives the
 /// context of the sender.
 class occasional_yield : public suspension {
  public:
@@ -50,7 +50,8 @@ class occasional_yield : public suspension {
     const call_context& context = awaiting.promise().context();
     context_ = &context;
     task_scope* const scope = scope_of(context);
-    if (scope == nullptr || ++scope->awaited_sends != 0) return false;
+    if (scope == nullptr || scope->sends_until_yield-- > 0) return false;
+    scope->sends_until_yield = worker_scope::sends_between_yields;
     state_ = std::make_shared<state>(awaiting.promise());
     scope->post(context.open_request_key(), [wait = state_] {
       task_frame* const frame = std::exchange(wait->frame, nullptr);
@@ -77,15 +78,6 @@ error post_when_ready(const planned_call& message, duration max_time) {
     if (now - start >= max_time) return no_room_in_time();
     std::ignore = wait_for(hosted->host(), awaited_value<bool>(), now + room_check_period);
   }
-}
-
-bool try_post_in_task(service_client& client, void* message, const value_operations& operations) {
-  task_scope* const scope = task_scope::of_thread;
-  if (scope == nullptr || scope->awaited_sends == UINT8_MAX || is_output_held() ||
-      !client.try_post(message, operations))
-    return false;
-  ++scope->awaited_sends;
-  return true;
 }
 
 task<success> post_task(planned_call message) {

@@ -54,7 +54,8 @@ struct turn_output {
 
   /// Null unless this thread runs such a handler.
   // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
-  static inline constinit thread_local turn_output* of_thread = nullptr;
+  [[gnu::tls_model("local-dynamic")]] static inline constinit thread_local turn_output* of_thread =
+      nullptr;
 };
 
 /// Exists while this thread runs code of such a handler. Null stands for any other code.

@@ -24,8 +24,8 @@ error no_local_actor() {
 }  // namespace
 
 any_value notice_with_reason(std::function<any_value(const actor_down&)> make, bool is_actor_down) {
-  auto maker = std::make_shared<const notice_maker>(notice_maker{std::move(make), is_actor_down});
-  return enclose(maker, maker);
+  auto maker = make_transient<notice_maker>(notice_maker{std::move(make), is_actor_down});
+  return enclose<notice_maker>(maker, maker);
 }
 
 error link_actors(service_client& first, service_client& second) {

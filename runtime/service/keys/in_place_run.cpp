@@ -9,33 +9,43 @@ in_place_run::~in_place_run() {
   if (session_ != nullptr) turns_.leave(*session_);
 }
 
+inline void in_place_run::begin(entity_cell& cell, const key_message& message) noexcept {
+  call_.ids = message.ids;
+  cell_ = &cell;
+  message_ = &message;
+}
+
 in_place_run::outcome in_place_run::run(entity_cell& cell, key_message& message,
-                                        const request_times& times, bool may_have_timers,
-                                        any_value* returned) {
-  const series one(*this, times, returned);
-  if (message.kind != message_kind::start) [[likely]]
-    return run_object(cell, message, content_of(message), may_have_timers);
-  return run_code(cell, message, may_have_timers, [&](any_keyed_worker& object) {
+                                        const request_times& times, any_value* returned) {
+  const series single(*this, times, returned);
+  begin(cell, message);
+  return run_code([&] {
+    auto* const present = static_cast<any_keyed_worker*>(cell.worker.get());
+    any_keyed_worker& object = present != nullptr ? *present : make_worker();
+    if (message.kind != message_kind::start) [[likely]]
+      return object.run(content_of(message), *this);
     return object.start(*static_cast<const actor_start*>(content_of(message)), *this);
   });
 }
 
-in_place_run::outcome in_place_run::run_object(entity_cell& cell, key_message& message,
-                                               const void* content, bool may_have_timers) {
-  return run_code(cell, message, may_have_timers,
-                  [&](any_keyed_worker& object) { return object.run(content, *this); });
+in_place_run::outcome in_place_run::run(const residence& home, const key_message& message,
+                                        const void* content, std::uint64_t span) {
+  begin(*home.cell, message);
+  if (span != 0) call_.ids.trace.position.span = span;
+  return run_code([&] { return home.object->run(content, *this); });
+}
+
+in_place_run::outcome in_place_run::run_call(const residence& home, quick_call& call) {
+  room = &call.room_of_response;
+  const outcome reached = run(home, call, call.request.get(), 0);
+  room = nullptr;
+  return reached;
 }
 
 template <class Code>
-in_place_run::outcome in_place_run::run_code(entity_cell& cell, key_message& message,
-                                             bool may_have_timers, const Code& code) {
-  call_.ids = message.ids;
-  cell_ = &cell;
-  message_ = &message;
-  may_have_timers_ = may_have_timers;
+in_place_run::outcome in_place_run::run_code(const Code& code) {
   try {
-    auto* const object = static_cast<any_keyed_worker*>(cell.worker.get());
-    const outcome reached = code(object != nullptr ? *object : make_worker());
+    const outcome reached = code();
     return has_context_ || reached != outcome::succeeded ? end_unusually(reached) : reached;
   } catch (...) {
     return end_with_exception();
@@ -75,7 +85,7 @@ std::shared_ptr<late_response> in_place_run::open_reply() {
     return session_->context();  // A hook shares it with the handler.
   if (session_ == nullptr) [[unlikely]] {
     session_ = &turns_.take();
-    const void* const object = saves_ ? borrowed_worker_ : cell_->worker.get();
+    const void* const object = saves_ ? borrowed_object_.get() : cell_->worker.get();
     session_->make_request = static_cast<const any_keyed_worker*>(object)->maker_of_requests();
     session_->max_timers = keys_.setup().runners.max_timers;
     session_->may_release = saves_;
@@ -83,13 +93,13 @@ std::shared_ptr<late_response> in_place_run::open_reply() {
   }
   entity_cell& cell = *cell_;
   call_context& context = session_->context();
-  context.reuse_for(message_->ids, times_->deadline, message_->attributes, *times_->origin);
+  context.reuse_for(call_.ids, times_->deadline, message_->attributes, *times_->origin);
   session_->key = &cell.name;
   key_of_thread = {.session = session_, .client = &cell};
-  if (!may_have_timers_) return context;
+  session_->must_fetch_timers = !saves_;
+  if (!has_saved_timers_) return context;
   const std::lock_guard hold(cell.lock);
-  if (cell.has_timers() && saves_) session_->timers = cell.extras->timers;
-  if (cell.has_timers() && !saves_) session_->timers.swap(cell.extras->timers);
+  if (cell.has_timers()) session_->timers = cell.extras->timers;
   return context;
 }
 
@@ -102,7 +112,7 @@ inline in_place_run::outcome in_place_run::end_session(entity_cell& cell, outcom
 }
 
 inline void in_place_run::renew_session() {
-  has_context_ = false;
+  has_context_ = session_->must_fetch_timers = false;
   key_of_thread = {};
   if (session_->is_unshared() && session_->sends.empty() && !session_->is_released &&
       !session_->is_over) {
@@ -119,7 +129,8 @@ void in_place_run::apply_session(entity_cell& cell) {
     return end_key(cell, {end_reason::finished});
   }
   {
-    const std::lock_guard hold(cell.lock);
+    cell.lock.lock_quietly();
+    const std::lock_guard hold(cell.lock, std::adopt_lock);
     if (!cell.is_cleared) return cell.more().timers.swap(session_->timers);
   }
   session_->timers.clear();
@@ -162,47 +173,49 @@ bool in_place_run::may_borrow(const entity_cell& cell) const {
 
 [[gnu::hot, gnu::noinline, gnu::flatten]] in_place_run::outcome in_place_run::run_borrowed(
     entity_cell& cell, key_message& message, const request_times& times, time_point now,
-    bool& keeps_key) {
+    any_value* returned) {
   if (borrowed_.get() != &cell) borrowed_ = cell.self;
-  may_have_timers_ = cell.has_timers();
+  has_saved_timers_ = cell.has_timers();
   key_effects effects;
-  std::shared_ptr<void> borrowed_worker = keys_.lifecycle().lend_to_lane(cell, this, now, effects);
+  borrowed_object_ = keys_.lifecycle().lend_to_lane(cell, message, now, effects);
   cell.lock.unlock();
   keys_.turns().notify(effects);
-  any_keyed_worker& worker = *static_cast<any_keyed_worker*>(borrowed_worker.get());
-  call_.ids = message.ids;
-  cell_ = &cell;
-  message_ = &message;
-  borrowed_worker_ = &worker;
-  const series one(*this, times, nullptr);
-  std::optional<std::string>& bytes = changed_.bytes;
+  any_keyed_worker& worker = *static_cast<any_keyed_worker*>(borrowed_object_.get());
+  const series single(*this, times, returned);
+  begin(cell, message);
   outcome reached = outcome::failed;
   try {
     const output_scope holding(&output_);
     reached = worker.run(content_of(message), *this);
-    if (has_context_ && reached == outcome::succeeded) reached = check_session(borrowed_worker);
+    if (has_context_ && reached == outcome::succeeded) reached = check_session();
     const bool ends_state = has_context_ && (session_->is_erased || session_->is_released);
     if (reached == outcome::succeeded && !ends_state && !worker.only_reads(content_of(message)))
-      bytes = worker.save();
+      changed_.bytes = worker.save();
     if (reached == outcome::succeeded && keys_.setup().cluster) reached = check_in_cluster();
   } catch (...) {
     reached = crash();
   }
-  if (reached == outcome::failed && !failure_) reached = refuse(cell, borrowed_worker);
-  keeps_key = give_back(cell, borrowed_worker, bytes, reached);
-  bytes.reset();
+  return reached == outcome::failed && !failure_ ? refuse() : reached;
+}
+
+[[gnu::hot, gnu::noinline, gnu::flatten]] bool in_place_run::give_back(outcome& reached) {
+  const call_scope in_call(call_);
+  const bool keeps_key = store(*cell_, reached);
+  changed_.bytes.reset();
   output_.clear();
   if (has_context_) {
     session_->is_erased = false;
     session_->timers.clear();
     renew_session();
   }
-  return reached;
+  borrowed_object_.reset();
+  return keeps_key;
 }
 
-inline in_place_run::outcome in_place_run::check_session(const std::shared_ptr<void>& worker) {
+inline in_place_run::outcome in_place_run::check_session() {
   const bool is_released = session_->is_released;
-  if (session_->is_erased && !is_released) borrowed_worker_->end({}, context());
+  if (session_->is_erased && !is_released)
+    static_cast<any_keyed_worker*>(borrowed_object_.get())->end({}, context());
   if (!session_->sends.empty()) {
     failure = check_no_outbox(session_->sends);
     return outcome::failed;
@@ -211,21 +224,21 @@ inline in_place_run::outcome in_place_run::check_session(const std::shared_ptr<v
     return outcome::succeeded;
   const key_state before = std::exchange(at_release_, {});
   if (!session_->is_erased && are_same_timers(session_->timers, before.timers) &&
-      is_unchanged(*std::get_deleter<worker_owner>(worker), before.bytes))
+      is_unchanged(*std::get_deleter<worker_owner>(borrowed_object_), before.bytes))
     return outcome::succeeded;
   failure = change_after_release();
   return outcome::failed;
 }
 
-[[gnu::noinline]] in_place_run::outcome in_place_run::refuse(entity_cell& cell,
-                                                             std::shared_ptr<void>& worker) {
-  const auto is_own = [&] { return cell.extras && cell.extras->borrower == this; };
+[[gnu::noinline]] in_place_run::outcome in_place_run::refuse() {
+  entity_cell& cell = *cell_;
+  const auto is_own = [&] { return cell.extras && cell.extras->borrower == message_; };
   cell_lock hold(cell.lock);
   const std::optional<std::string> bytes = is_own() ? cell.extras->bytes : std::nullopt;
   hold.unlock();
-  if (bytes && undo_changes(*std::get_deleter<worker_owner>(worker), *bytes)) {
+  if (bytes && undo_changes(*std::get_deleter<worker_owner>(borrowed_object_), *bytes)) {
     hold.lock();
-    if (is_own()) cell.worker.swap(worker);
+    if (is_own()) cell.worker.swap(borrowed_object_);
     hold.unlock();
   }
   return fail();
@@ -241,7 +254,7 @@ inline in_place_run::outcome in_place_run::check_in_cluster() {
 }
 
 inline bool in_place_run::end_borrow(entity_cell& cell) const {
-  if (!cell.extras || cell.extras->borrower != this) return false;
+  if (!cell.extras || cell.extras->borrower != message_) return false;
   cell.extras->borrower = nullptr;
   cell.phase = key_phase::running;
   return true;
@@ -257,12 +270,11 @@ void in_place_run::release_key(const key_session& session) {
 }
 
 // After a failure the key keeps its bytes and timers. The effects of a success leave before the next handler begins.
-inline bool in_place_run::give_back(entity_cell& cell, std::shared_ptr<void>& worker,
-                                    std::optional<std::string>& bytes, outcome& reached) {
+inline bool in_place_run::store(entity_cell& cell, outcome& reached) {
   cell_lock hold(cell.lock);
   if (!end_borrow(cell)) {
     hold.unlock();
-    if (reached == outcome::succeeded && !(has_context_ && session_->is_released)) {
+    if (reached == outcome::succeeded && !has_released_key()) {
       failure = lost_key();
       reached = fail();
     }
@@ -276,8 +288,8 @@ inline bool in_place_run::give_back(entity_cell& cell, std::shared_ptr<void>& wo
     end_key(cell, {end_reason::finished, false});
     return true;
   }
-  cell.worker.swap(worker);
-  if (bytes) cell.extras->bytes = std::move(bytes);
+  cell.worker.swap(borrowed_object_);
+  if (changed_.bytes) cell.extras->bytes = std::move(changed_.bytes);
   ++cell.extras->version;
   if (has_context_) cell.extras->timers.swap(session_->timers);
   hold.unlock();

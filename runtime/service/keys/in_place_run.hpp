@@ -8,7 +8,7 @@ namespace troupe::detail {
 /// Runs a handler that responds at once, without a record of its request. Only a handler that takes a context gets one, and
 /// the next message uses that again unless the program has kept it.
 ///
-/// The state of an entity without `save` stays in its cell. That of one with `save` is borrowed for one send, so that the
+/// The state of an entity without `save` stays in its cell. That of one with `save` is borrowed for one message, so that the
 /// entity keeps its bytes if the handler fails, and goes on without the handler if that hangs.
 ///
 /// Only its lane uses it, for an entity that it has claimed.
@@ -42,16 +42,25 @@ class in_place_run final : private handler_turn {
   /// For an entity without `save`, and without its lock. `returned` is null for a send. After `failed`, `take_failure`
   /// must follow.
   [[nodiscard]] outcome run(entity_cell& cell, key_message& message, const request_times& times,
-                            bool may_have_timers, any_value* returned);
-  /// The same within a `series`.
-  [[nodiscard]] outcome run_object(entity_cell& cell, key_message& message, const void* content,
-                                   bool may_have_timers);
+                            any_value* returned);
+  /// The same within a `series`, for one content of the message. Unless `span` is 0, the handler runs below that.
+  [[nodiscard]] outcome run(const residence& home, const key_message& message, const void* content,
+                            std::uint64_t span);
+  /// The same for a call. A small response is kept in that.
+  [[nodiscard]] outcome run_call(const residence& home, quick_call& call);
+  [[nodiscard]] entity_cell& running_cell() const noexcept { return *cell_; }
 
   /// Needs the lock of an entity with `save`. Its first requests, and those after a failure or a rollout, need a `turn`.
   [[nodiscard]] bool may_borrow(const entity_cell& cell) const;
-  /// Like `run`. It is called with the lock, and returns without it. `keeps_key` tells whether the entity is still running.
+  /// Like `run`. It is called with the lock, and returns without it. Nothing has taken effect until `give_back`.
   [[nodiscard]] outcome run_borrowed(entity_cell& cell, key_message& message,
-                                     const request_times& times, time_point now, bool& keeps_key);
+                                     const request_times& times, time_point now,
+                                     any_value* returned);
+  /// Returns whether the entity is still running. A success that has lost it becomes a failure.
+  [[nodiscard]] bool give_back(outcome& reached);
+  [[nodiscard]] bool has_released_key() const noexcept {
+    return has_context_ && session_->is_released;
+  }
   /// The program may keep a session. It counts only while its handler runs.
   void release_key(const key_session& session);
 
@@ -68,25 +77,24 @@ class in_place_run final : private handler_turn {
   [[nodiscard]] call_context& context() override;
   void open() override;
   [[nodiscard]] std::shared_ptr<late_response> open_reply() override;
+  void begin(entity_cell& cell, const key_message& message) noexcept;
   template <class Code>
-  [[nodiscard]] outcome run_code(entity_cell& cell, key_message& message, bool may_have_timers,
-                                 const Code& code);
+  [[nodiscard]] outcome run_code(const Code& code);
   [[nodiscard]] any_keyed_worker& make_worker();
   [[nodiscard]] outcome end_unusually(outcome reached);
   [[nodiscard]] outcome end_with_exception();
   [[nodiscard]] outcome end_session(entity_cell& cell, outcome reached);
   void apply_session(entity_cell& cell);
   void renew_session();
-  [[nodiscard]] outcome check_session(const std::shared_ptr<void>& worker);
-  [[nodiscard]] outcome refuse(entity_cell& cell, std::shared_ptr<void>& worker);
+  [[nodiscard]] outcome check_session();
+  [[nodiscard]] outcome refuse();
   [[nodiscard]] outcome check_in_cluster();
   [[nodiscard]] outcome fail();
   [[nodiscard]] outcome crash();
   void end_key(entity_cell& cell, const key_end& reason) const;
   /// Needs the lock. Returns false if the entity has gone on without this lane.
   [[nodiscard]] bool end_borrow(entity_cell& cell) const;
-  [[nodiscard]] bool give_back(entity_cell& cell, std::shared_ptr<void>& worker,
-                               std::optional<std::string>& bytes, outcome& reached);
+  [[nodiscard]] bool store(entity_cell& cell, outcome& reached);
 
   local_keys& keys_;
   turn_pool& turns_;
@@ -105,8 +113,8 @@ class in_place_run final : private handler_turn {
   entity_cell* cell_ = nullptr;
   const key_message* message_ = nullptr;
   const request_times* times_ = nullptr;
-  any_keyed_worker* borrowed_worker_ = nullptr;
-  bool may_have_timers_ = false;
+  std::shared_ptr<void> borrowed_object_;
+  bool has_saved_timers_ = false;
   bool has_context_ = false;
 };
 

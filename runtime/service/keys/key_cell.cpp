@@ -3,6 +3,7 @@
 #include "runtime/service/calls/held_output.hpp"
 #include "runtime/service/keys/key_client.hpp"
 #include "runtime/service/keys/local_keys.hpp"
+#include "runtime/service/keys/send_run.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -18,56 +19,144 @@ const log_context& ids_of_sender() noexcept {
   return not_run(std::move(problem));
 }
 
-[[gnu::noinline]] error post_with_checks(entity_cell& cell, key_message* fresh, send_mode mode) {
-  owned_message message(fresh);
-  error problem =
-      prepare_message(cell.host(), message->ids.request, message->ids.trace, message->attributes);
-  if (problem) return count_lost_send(cell, std::move(problem), mode);
-  message->is_plain = message->kind == message_kind::send && !message->attributes &&
-                      message->operations != &shared_content && message->kilobytes == 0;
-  if (message->is_plain && key_turns::try_accept_send(cell, *message, mode == send_mode::if_room)) {
-    std::ignore = message.release();
-    return problem;
-  }
-  const delivery outcome =
-      cell.keys().turns().accept(cell, message, mode == send_mode::if_room, problem);
-  if (outcome == delivery::accepted) return problem;
-  if (outcome == delivery::left_to_cluster) return only_for_cluster();
-  return count_lost_send(cell, std::move(problem), mode);
-}
-
-burst_memory::place place_in_burst(const entity_cell& cell, const value_operations& operations) {
-  return bursts_of_thread.take(&cell, cell.hash, sizeof(key_message) + operations.bytes);
-}
-
-/// See `key_message::is_plain`.
-key_message& make_plain_send(const entity_cell& cell, const log_context& ids, void* content,
-                             const value_operations& operations) {
-  key_message& message = *make_message(message_kind::send, ids, nullptr, content, operations,
-                                       place_in_burst(cell, operations))
-                              .release();
-  message.is_plain = message.kilobytes == 0;
-  return message;
-}
-
 [[gnu::noinline, gnu::flatten]] error post_to_cell(entity_cell& cell, void* content,
                                                    const value_operations& operations,
                                                    const shared_attributes& attributes,
                                                    send_mode mode) {
   const message_kind kind = mode == send_mode::if_alive ? message_kind::notice : message_kind::send;
-  key_message* const message = make_message(kind, ids_of_sender(), attributes, content, operations,
-                                            place_in_burst(cell, operations))
-                                   .release();
-  if (message->ids.request && !attributes &&
-      cell.keys().turns().try_accept(cell, *message, kind, mode == send_mode::if_room)) [[likely]]
+  const bool sender_waits = mode == send_mode::if_room;
+  owned_message message = make_message(kind, ids_of_sender(), attributes, content, operations);
+  if (!message->ids.request || attributes) {
+    if (error problem =
+            prepare_message(cell.host(), message->ids.request, message->ids.trace, attributes))
+      return count_lost_send(cell, std::move(problem), mode);
+  }
+  message->is_plain = kind == message_kind::send && !attributes && &operations != &shared_content &&
+                      message->kilobytes == 0;
+  if (cell.keys().turns().try_accept(cell, *message, kind, sender_waits)) {
+    std::ignore = message.release();
     return {};
-  return post_with_checks(cell, message, mode);
+  }
+  error problem;
+  const delivery outcome = cell.keys().turns().accept(cell, message, sender_waits, problem);
+  if (outcome == delivery::accepted) return problem;
+  if (outcome == delivery::left_to_cluster) return only_for_cluster();
+  return count_lost_send(cell, std::move(problem), mode);
 }
 
-/// The ids of the running handler, unless it has none or its sends are held.
+/// Moves from `sent`. See `key_message::is_plain`.
+key_message& make_plain_send(spare_blocks& blocks, const log_context& ids, void* sent,
+                             const value_operations& operations) {
+  auto* const message = ::new (blocks.take(sizeof(key_message) + operations.bytes))
+      key_message(message_kind::send, ids, nullptr);
+  message->operations = &operations;
+  message->is_plain = true;
+  operations.move(sent, storage_of(*message));
+  return *message;
+}
+
+[[gnu::noinline]] bool take_back(key_message& message, void* sent) {
+  const value_operations& operations = *message.operations;
+  operations.move_back(storage_of(message), sent);
+  blocks_of_thread.put(&message, sizeof(key_message) + operations.bytes);
+  return false;
+}
+
+/// Null if the running code has none, or if its sends are held.
 const log_context* ids_for_plain_send() noexcept {
   const running_call* const call = call_of_thread;
   return call != nullptr && call->ids.request && !is_output_held() ? &call->ids : nullptr;
+}
+
+[[gnu::hot, gnu::noinline, gnu::flatten]] bool post_to_mailbox(entity_cell& cell, void* sent,
+                                                               const value_operations& operations,
+                                                               bool sender_waits) {
+  key_message& message = make_plain_send(blocks_of_thread, call_of_thread->ids, sent, operations);
+  return (kilobytes_of(storage_of(message), operations) == 0 &&
+          key_turns::try_accept_send(cell, message, sender_waits)) ||
+         take_back(message, sent);
+}
+
+/// For a content in a run that its mailbox has not counted.
+[[gnu::noinline]] bool end_burst(burst& own, void* content, void* sent) {
+  own.operations->move_back(content, sent);
+  own.end_run();
+  own.receiver = nullptr;
+  return false;
+}
+
+// The runs of a burst begin small, since it may be short.
+[[gnu::noinline, gnu::flatten]] bool begin_run(entity_cell& cell, void* sent,
+                                               const value_operations& operations,
+                                               bool sender_waits) {
+  const log_context* const ids = &call_of_thread->ids;
+  burst& own = bursts_of_thread.at(cell.hash);
+  const std::size_t wanted =
+      own.run != nullptr && own.next == own.end ? 2 * own.run->capacity() : 8;
+  const std::size_t capacity = std::min(wanted, send_run::max_capacity(operations));
+  own.end_run();
+  if (!cell.keys().setup().takes_sends_in_bulk()) {  // An ended cell has had its address.
+    own.receiver = nullptr;
+    return post_to_mailbox(cell, sent, operations, sender_waits);
+  }
+  const bool is_like_last = std::exchange(own.operations, &operations) == &operations;
+  if (std::exchange(own.request, ids->request) == ids->request && is_like_last && capacity > 1) {
+    send_run& run = send_run::make(*ids, operations, capacity);
+    own.run = &run;
+    own.next = run.place(1);
+    own.end = run.place(capacity);
+    operations.move(sent, run.place(0));
+    if (kilobytes_of(run.place(0), operations) == 0 &&
+        key_turns::try_accept_send(cell, run, sender_waits))
+      return true;
+    end_burst(own, run.place(0), sent);
+    run.release();
+  }
+  return post_to_mailbox(cell, sent, operations, sender_waits);
+}
+
+bool is_same_position(const log_context& first, const log_context& second) noexcept {
+  return first.request == second.request && first.trace == second.trace &&
+         first.trace.position.span == second.trace.position.span;
+}
+
+[[gnu::noinline]] bool post_after_burst(entity_cell& cell, void* sent, void* content,
+                                        bool sender_waits) {
+  burst& own = bursts_of_thread.at(cell.hash);
+  end_burst(own, content, sent);
+  return post_to_mailbox(cell, sent, *own.operations, sender_waits);
+}
+
+[[gnu::hot, gnu::noinline, gnu::flatten]] bool post_past_residents(
+    entity_cell& cell, void* sent, const value_operations& operations, bool sender_waits) {
+  const log_context* const ids = ids_for_plain_send();
+  if (ids == nullptr) return false;
+  burst& own = bursts_of_thread.at(cell.hash);
+  if (own.receiver != &cell) return post_to_mailbox(cell, sent, operations, sender_waits);
+  std::byte* const content = own.next;
+  if (content == own.end || own.operations != &operations || !is_same_position(own.run->ids, *ids))
+      [[unlikely]]
+    return begin_run(cell, sent, operations, sender_waits);
+  own.next += operations.bytes;
+  operations.move(sent, content);
+  return (kilobytes_of(content, operations) == 0 &&
+          cell.keys().turns().try_extend(cell, *own.run)) ||
+         post_after_burst(cell, sent, content, sender_waits);
+}
+
+[[gnu::hot, gnu::noinline, gnu::flatten]] bool post_to_resident(entity_cell& cell, void* sent,
+                                                                const value_operations& operations,
+                                                                bool sender_waits) {
+  const log_context* const ids = ids_for_plain_send();
+  loop* const near = hot_loop_of_thread.own;
+  spare_blocks& blocks = blocks_of_thread;
+  residence* const home =
+      ids != nullptr && near != nullptr ? near->find_resident(cell.lock) : nullptr;
+  if (home == nullptr) [[unlikely]]
+    return post_past_residents(cell, sent, operations, sender_waits);
+  key_message& message = make_plain_send(blocks, *ids, sent, operations);
+  return (kilobytes_of(storage_of(message), operations) == 0 && near->send_to(*home, message)) ||
+         take_back(message, sent);
 }
 
 }  // namespace
@@ -90,30 +179,16 @@ error entity_cell::post(any_value&& message, const shared_attributes& attributes
   return post_to_cell(*this, &message, shared_content, attributes, mode);
 }
 
-[[gnu::hot, gnu::flatten]] error entity_cell::post_moved(void* message,
-                                                         const value_operations& operations,
-                                                         const shared_attributes& attributes) {
-  const log_context* const ids = ids_for_plain_send();
-  if (ids == nullptr || attributes) [[unlikely]] {
-    if (is_output_held()) return hold_moved(*this, message, operations, attributes);
-    return post_to_cell(*this, message, operations, attributes, send_mode::plain);
-  }
-  key_message& fresh = make_plain_send(*this, *ids, message, operations);
-  if (key_turns::try_accept_send(*this, fresh, false)) [[likely]]
-    return {};
-  return post_with_checks(*this, &fresh, send_mode::plain);
+error entity_cell::post_moved(void* message, const value_operations& operations,
+                              const shared_attributes& attributes) {
+  if (is_output_held()) return hold_moved(*this, message, operations, attributes);
+  return post_to_cell(*this, message, operations, attributes, send_mode::plain);
 }
 
-[[gnu::hot, gnu::flatten]] bool entity_cell::try_post(void* message,
-                                                      const value_operations& operations) {
-  const log_context* const ids = ids_for_plain_send();
-  if (ids == nullptr) return false;
-  key_message& fresh = make_plain_send(*this, *ids, message, operations);
-  if (key_turns::try_accept_send(*this, fresh, true)) return true;
-  const owned_message rejected(&fresh);
-  operations.destroy(message);
-  operations.move(storage_of(*rejected), message);
-  return false;
+[[gnu::hot]] bool entity_cell::try_post(void* sent, const value_operations& operations,
+                                        bool sender_waits) {
+  return lock.has_open_home() ? post_to_resident(*this, sent, operations, sender_waits)
+                              : post_past_residents(*this, sent, operations, sender_waits);
 }
 
 error entity_cell::try_send(outgoing_request& request, key_callback& done) {
@@ -124,12 +199,10 @@ error entity_cell::try_send(outgoing_request& request, key_callback& done) {
   return problem;
 }
 
-[[gnu::hot]] std::shared_ptr<suspension::state> entity_cell::send_awaited(planned_call& call,
-                                                                          task_frame& frame) {
-  const call_context& context = frame.context();
-  if (keys().is_restricted() || call.attributes || !context.id() || is_output_held())
-    return nullptr;
-  return keys().requests().await(*this, call, frame);
+[[gnu::hot, gnu::flatten]] void entity_cell::send_awaited(
+    planned_call& call, task_frame& frame, std::shared_ptr<suspension::state>& wait) {
+  if (!keys().is_restricted() && !call.attributes && frame.context().id() && !is_output_held())
+    keys().requests().await(*this, call, frame, wait);
 }
 
 std::shared_ptr<service_client> entity_cell::client_of_key(std::optional<std::string>&& key) const {

@@ -3,11 +3,11 @@
 #include <list>
 
 #include "runtime/service/calls/service_client.hpp"
+#include "runtime/service/keys/cell_mutex.hpp"
 #include "runtime/service/keys/key_life.hpp"
 #include "runtime/service/keys/owned_message.hpp"
 #include "runtime/service/keys/ready_keys.hpp"
 #include "runtime/service/keys/shedding_rule.hpp"
-#include "runtime/shared/spin_lock.hpp"
 
 namespace troupe::detail {
 
@@ -29,13 +29,13 @@ class key_committer : public interface {
 };
 
 /// What most keys without `save` never need.
-struct key_extras {
+struct key_extras : transient {
   std::optional<std::string> bytes;
   std::uint64_t version = 0;                 // counts the changes of the state
   std::shared_ptr<key_committer> committer;  // of a stored key
   duration busy_time{0};
-  const void* borrower =
-      nullptr;  // the lane that holds the key without a request; see `in_place_run`
+  const key_message* borrower =
+      nullptr;  // the message that holds the key without a request; see `in_place_run`
   key_timers timers;
   watch_list watches;
   // See `key_permits::pause`. It is `time_point::max()` from the moment at which the key is to move until its first pause.
@@ -57,9 +57,9 @@ struct key_alarm : scheduled_item {
 ///                             +-> committing -> likewise
 ///   whenever it is free and paused: parked -> running -> likewise, or parked again
 enum class key_phase : std::uint8_t {
-  idle,        // Its mailbox is empty.
-  ready,       // It is listed in a `ready_keys`.
-  running,     // One thread has claimed it, and alone may use its `worker` without the lock.
+  idle,   // Its mailbox is empty.
+  ready,  // It is listed in a `ready_keys`.
+  running,  // One thread has claimed it, and alone may use its `worker` without the lock. See also `residents`.
   held,        // `holder` has its state, or a lane has borrowed it.
   committing,  // It is stored, and its cluster has it.
   parked       // see `key_supervisor`
@@ -81,9 +81,10 @@ class entity_cell final : public hosted_client, public std::enable_shared_from_t
                            send_mode mode) override;
   [[nodiscard]] error post_moved(void* message, const value_operations& operations,
                                  const shared_attributes& attributes) override;
-  [[nodiscard]] bool try_post(void* message, const value_operations& operations) override;
-  [[nodiscard]] std::shared_ptr<suspension::state> send_awaited(planned_call& call,
-                                                                task_frame& frame) override;
+  [[nodiscard]] bool try_post(void* sent, const value_operations& operations,
+                              bool sender_waits) override;
+  void send_awaited(planned_call& call, task_frame& frame,
+                    std::shared_ptr<suspension::state>& wait) override;
   [[nodiscard]] std::shared_ptr<service_client> client_of_key(
       std::optional<std::string>&& key) const override;
   [[nodiscard]] std::shared_ptr<service_client> by_routing_key() const override;
@@ -121,13 +122,14 @@ class entity_cell final : public hosted_client, public std::enable_shared_from_t
   }
 
   const std::uint32_t hash;
-  const bool is_spawned;  // It has one life.
+  std::uint32_t open_gate =
+      0;  // the generation of the `key_gate` that has let it pass; under the lock
 
-  mutable spin_lock lock;
+  [[no_unique_address]] mutable cell_mutex lock;
+  const bool is_spawned;  // It has one life.
   key_phase phase = key_phase::idle;
   // A bit for each `ready_queue` that has it, also if it is no longer ready.
   std::uint8_t listed_in = 0;
-  std::uint32_t open_gate = 0;  // the generation of the `key_gate` that has let it pass
   bool is_alive = false;        // It counts for `max_keys`, and may begin messages.
   bool is_new = false;          // It stems from `new_key` or `spawn`, and has had no message.
   bool is_cleared : 1 = false;  // while it was running; that thread drops its state

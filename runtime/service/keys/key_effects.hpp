@@ -32,7 +32,7 @@ struct key_effects {
     std::vector<std::shared_ptr<key_watch>> cancelled;
     std::vector<std::shared_ptr<key_watch>> dormant;
   };
-  struct rare_effects {
+  struct rare_effects : transient {
     std::shared_ptr<entity_cell> cell;  // of the rejections and the orphans
     std::vector<rejection> rejections;
     std::vector<owned_message> commands;             // that have run

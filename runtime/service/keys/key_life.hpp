@@ -47,7 +47,7 @@ using own_watches =
 
 /// What a key has if it was spawned, has children, watches others, or is between two objects. See `key_supervisor`.
 /// The lock of its cell guards it, and that of the parent guards the links to its siblings.
-struct key_life {
+struct key_life : transient {
   explicit key_life(entity_cell& its_cell) noexcept : cell(its_cell) {}
 
   entity_cell& cell;

@@ -189,12 +189,12 @@ bool key_lifecycle::retry_timer(entity_cell& cell, const error& problem, time_po
   return false;
 }
 
-std::shared_ptr<void> key_lifecycle::lend_to_lane(entity_cell& cell, const void* lane,
+std::shared_ptr<void> key_lifecycle::lend_to_lane(entity_cell& cell, const key_message& message,
                                                   time_point now, key_effects& effects) {
   cell.phase = key_phase::held;
-  cell.extras->borrower = lane;
+  cell.extras->borrower = &message;
   cell.used = now;
-  set_alarm(cell, now + cell.send_time(), effects);
+  if (!message.is_call()) set_alarm(cell, now + cell.send_time(), effects);
   return std::move(cell.worker);
 }
 

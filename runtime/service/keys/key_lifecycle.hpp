@@ -31,8 +31,9 @@ class key_lifecycle {
   void begin(entity_cell& cell) noexcept;
   /// The worker leaves with the state, so one that fails or is late is never used again. What is saved stays here too.
   void lend(entity_cell& cell, key_state& state);
-  /// For one send to a running key with saved bytes. Returns its worker. The alarm of the key takes it back if that takes too long.
-  [[nodiscard]] std::shared_ptr<void> lend_to_lane(entity_cell& cell, const void* lane,
+  /// For one message to a running key with saved bytes. Returns its worker. If that takes too long, the alarm of the key takes it
+  /// back from a send, and the deadline from a call.
+  [[nodiscard]] std::shared_ptr<void> lend_to_lane(entity_cell& cell, const key_message& message,
                                                    time_point now, key_effects& effects);
   /// When the alarm of a key has rung. After true, the key is free.
   [[nodiscard]] bool ends_late_borrow(entity_cell& cell, time_point now, key_effects& effects);

@@ -117,6 +117,7 @@ struct awaited_request : key_request {
   suspension::state wait;
   std::shared_ptr<worker_scope> scope;  // of the coroutine, until the response
   std::uint64_t open_request_key = 0;
+  bool may_own_response = false;
 };
 
 [[nodiscard]] inline key_request& request_of(const keyed_request& request) noexcept {

@@ -48,8 +48,7 @@ error check_late_response(const key_request& request) {
   if (!request.is_call() || request.is_stored || request.is_released ||
       request.origin.source == call_origin::kind::send)
     return {};
-  return {errc::unavailable,
-          "the node is no longer sure that it owns the key, so it has undone the change"};
+  return uncertain_owner();
 }
 
 error reason_of_clearing(local_keys& keys) {
@@ -140,6 +139,11 @@ key_request::~key_request() {
 }
 
 error lost_key() { return {errc::unavailable, "the node has lost the key during the request"}; }
+
+error uncertain_owner() {
+  return {errc::unavailable,
+          "the node is no longer sure that it owns the key, so it has undone the change"};
+}
 
 outgoing_request outgoing_request_of(const key_request& request) {
   return {.content = enclose<key_envelope>(request.request, request.self),
@@ -240,18 +244,16 @@ inline void key_requests::set_times(key_request& call, const task_frame& frame,
     call.deadline = std::min(call.deadline, deadline_after(call.sent, *frame.max_time));
 }
 
-[[gnu::hot, gnu::flatten]] std::shared_ptr<suspension::state> key_requests::await(
-    entity_cell& cell, planned_call& plan, task_frame& frame) {
-  const loop* const near = keys_.scheduler().near();
+void key_requests::await(entity_cell& cell, planned_call& plan, task_frame& frame,
+                         std::shared_ptr<suspension::state>& wait) {
+  loop* const near = keys_.scheduler().near();
   const bool is_sample = near != nullptr && draws_sample();
-  if (near != nullptr && !is_sample && keys_.scheduler().takes_quick_calls()) [[likely]] {
-    if (std::shared_ptr<suspension::state> wait = quick_call::send(cell, plan, frame, near->now()))
-      return wait;
-  }
-  return await_with_record(cell, plan, frame, is_sample);
+  if (near == nullptr || is_sample || !keys_.scheduler().takes_quick_calls() ||
+      !quick_call::send(cell, plan, frame, *near, wait)) [[unlikely]]
+    wait = await_with_record(cell, plan, frame, is_sample);
 }
 
-[[gnu::noinline, gnu::flatten]] std::shared_ptr<suspension::state> key_requests::await_with_record(
+[[gnu::hot, gnu::noinline]] std::shared_ptr<suspension::state> key_requests::await_with_record(
     entity_cell& cell, planned_call& plan, task_frame& frame, bool is_sample) {
   const call_context& context = frame.context();
   shared_attributes attributes = context.nested_attributes();
@@ -261,7 +263,7 @@ inline void key_requests::set_times(key_request& call, const task_frame& frame,
                                               log_context{context.id(), context.trace()}, frame);
   call->name = &cell.name;
   call->attributes.swap(attributes);
-  call->request.swap(plan.request);
+  call->request = small_value::lasting(std::move(plan.request));
   call->cell = {std::move(plan.client), &cell};
   call->self = call;
   call->origin = origin;
@@ -282,6 +284,7 @@ inline void key_requests::resume(std::shared_ptr<key_request>&& request, any_res
   auto& call = static_cast<awaited_request&>(*request);
   const std::shared_ptr<worker_scope> scope = std::move(call.scope);
   if (auto* const open = scope->awaited_calls) open->fetch_sub(1, std::memory_order_relaxed);
+  call.wait.owns_response = call.may_own_response && response;
   call.wait.response.emplace(std::move(response));
   scope->post_to(call.open_request_key, &suspension::state::resume,
                  {std::move(request), &call.wait});
@@ -320,7 +323,7 @@ inline std::shared_ptr<key_request> key_requests::release(key_request& request) 
 std::shared_ptr<key_request> key_requests::record_of(quick_call& quick) {
   auto call = make_transient<key_request>(kind_of_call(quick.origin), quick.ids, quick.attributes);
   call->name = &quick.cell->name;
-  call->request = quick.request;
+  call->request = small_value::lasting(quick.request);
   call->cell = quick.cell;
   call->self = call;
   call->quick = &quick;
@@ -534,6 +537,10 @@ bool key_requests::claim(key_request& request) noexcept {
 
 [[gnu::hot, gnu::flatten]] void key_requests::succeed(key_request& request, any_value&& response,
                                                       time_point now, bool routes) {
+  // Only a response that is remembered has other readers.
+  if (request.is_awaited && (!request.took_key || !keys_.setup().saves()) &&
+      or_defaults(request.attributes).idempotency_key.empty())
+    static_cast<awaited_request&>(request).may_own_response = true;
   if (!request.is_awaited || request.took_key)
     return succeed_otherwise(request, std::move(response), now, routes);
   if (request.awaiting) --request.awaiting->open_key_calls;
@@ -609,8 +616,9 @@ bool is_for_next_entity(const key_request& request, const error& problem) {
   const std::lock_guard hold(request.cell->lock);
   if (!is_for_next_entity(request, problem)) return false;
   any_value content = request.request;
-  keys_.turns().put_back(*request.cell, make_message(message_kind::send, request.ids,
-                                                     request.attributes, &content, shared_content));
+  keys_.turns().put_back(*request.cell, *make_message(message_kind::send, request.ids,
+                                                      request.attributes, &content, shared_content)
+                                             .release());
   free_key(request, keys_.setup().saves() ? nullptr : &request.state, now, effects);
   return true;
 }
@@ -667,6 +675,13 @@ void accept_change(local_keys& keys, const key_request& request, const keyed_res
   }
 }
 
+// Needs the lock. A request that was refused in place has taken the object only for a retry.
+void return_unused_object(key_request& request) {
+  entity_cell& cell = *request.cell;
+  if (cell.has_bytes() && !cell.worker && !request.is_worker_taken.exchange(true))
+    cell.worker.swap(request.state.worker);
+}
+
 // The effects leave before the next handler can emit anything.
 void release_and_advance(const key_request& request, turn_output* output, cell_lock& hold,
                          key_effects& effects) {
@@ -701,6 +716,7 @@ bool key_requests::give_back_saved_key(key_request& request, any_result& respons
     comes_again = problem && request.is_timer && retries_timer(keys_, request, problem, now);
     if (state != nullptr) accept_change(keys_, request, *keyed, problem);
     if (request.cell->holder == &request) {
+      if (state == nullptr) return_unused_object(request);
       store_state(request, state, now, effects);
       release_and_advance(request, output.get(), hold, effects);
     }
@@ -786,11 +802,23 @@ void key_requests::note_rejection(const entity_cell& cell, const key_request* ca
     return interrupt_waiting(request, is_alarm ? waited_too_long_for_key() : reason);
   }
   if (claim(request)) {
+    if (keys_.setup().saves() && !request.took_key) end_borrow(request);
     const error late{errc::deadline_exceeded, "no answer before the deadline"};
     return hand_over(request, error_with_cause(reason.text.empty() ? late : reason), false);
   }
   if (request.reached == stage::answered && reason.code != errc::cancelled)
     keys_.parts().runners->parts().calls->run_alone([&] { deliver_answer(request); });
+}
+
+void key_requests::end_borrow(const key_request& call) {
+  entity_cell& cell = *call.cell;
+  key_effects effects;
+  cell_lock hold(cell.lock);
+  if (!cell.extras || cell.extras->borrower != static_cast<const key_message*>(&call)) return;
+  cell.extras->borrower = nullptr;
+  keys_.turns().advance(cell, effects);
+  hold.unlock();
+  keys_.turns().apply(cell, effects);
 }
 
 void key_requests::interrupt_waiting(key_request& request, const error& reason) {

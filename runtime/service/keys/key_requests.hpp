@@ -21,8 +21,8 @@ class key_requests {
   [[nodiscard]] delivery call(entity_cell& cell, outgoing_request& request, key_callback& done,
                               error& problem);
   /// The same for `service_client::send_awaited`, outside of a cluster. A rejection is its response.
-  [[nodiscard]] std::shared_ptr<suspension::state> await(entity_cell& cell, planned_call& plan,
-                                                         task_frame& frame);
+  void await(entity_cell& cell, planned_call& plan, task_frame& frame,
+             std::shared_ptr<suspension::state>& wait);
   /// For the caller of a quick call that has no response after some time. It gets a record if it still waits.
   void review(quick_call& quick, const std::shared_ptr<const keyed_request>& waiter);
   /// For a message that has left its mailbox, and will not run.
@@ -94,6 +94,8 @@ class key_requests {
   void watch_deadline(key_request& request);
   void count_as_open(key_request& request) noexcept;
   void interrupt(key_request& request, const error& reason);
+  /// The entity goes on without a call that has borrowed it.
+  void end_borrow(const key_request& call);
   /// For a request that has failed before its handler. Returns whether it is back in the mailbox.
   [[nodiscard]] bool keep_for_next_entity(key_request& request, const error& problem,
                                           time_point now, key_effects& effects);
@@ -125,5 +127,7 @@ class key_requests {
 [[nodiscard]] outgoing_request outgoing_request_of(const key_request& request);
 
 [[nodiscard]] error lost_key();
+/// For a change that is not confirmed, since the `key_gate` has closed meanwhile.
+[[nodiscard]] error uncertain_owner();
 
 }  // namespace troupe::detail

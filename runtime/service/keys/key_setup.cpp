@@ -11,8 +11,8 @@ service_definition define_keys(const std::string& name, const service_codecs& co
   const keyed_options& options = keys.options;
   if (options.max_keys == 0) throw std::invalid_argument("max_keys: at least 1");
   if (options.max_messages.value_or(2) < 2) throw std::invalid_argument("max_messages: at least 2");
-  if (options.max_message_bytes < 1024)
-    throw std::invalid_argument("max_message_bytes: at least 1024");
+  if (options.max_waiting_bytes < 1024)
+    throw std::invalid_argument("max_waiting_bytes: at least 1024");
   if (options.max_sends_in_row == 0U) throw std::invalid_argument("max_sends_in_row: at least 1");
   if (options.give_up_after && *options.give_up_after <= duration{0})
     throw std::invalid_argument("give_up_after: it must be above 0");

@@ -71,6 +71,10 @@ struct key_setup {
   [[nodiscard]] std::size_t max_messages() const {
     return (stores() ? std::nullopt : options.max_messages).value_or(250'000);
   }
+  /// Whether it may have runs of sends and residents, by which each thread may pass `max_messages` a little.
+  [[nodiscard]] bool takes_sends_in_bulk() const {
+    return !saves() && !cluster && max_messages() >= 4096;
+  }
 };
 
 /// Throws std::invalid_argument for options that cannot hold.

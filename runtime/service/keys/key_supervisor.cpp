@@ -80,7 +80,7 @@ bool has_request_ids() noexcept { return call_of_thread != nullptr && call_of_th
   if (!has_spawned_.load(std::memory_order_relaxed)) has_spawned_ = true;
   std::string name = new_key_name(*keys_.host, spawned_mark);
   const std::uint32_t hash = hash_of_key(name);
-  auto cell = std::make_shared<entity_cell>(keys_, std::move(name), hash, true);
+  auto cell = make_transient<entity_cell>(keys_, std::move(name), hash, true);
   key_life& life = cell->own_life();
   const bool has_ids = has_request_ids();
   std::optional<key_end> end;

@@ -2,6 +2,7 @@
 
 #include "runtime/service/keys/key_hooks.hpp"
 #include "runtime/service/keys/local_keys.hpp"
+#include "runtime/service/keys/send_run.hpp"
 #include "runtime/service/keys/stored_cell.hpp"
 
 namespace troupe::detail {
@@ -69,9 +70,10 @@ key_turns::key_turns(local_keys& keys, const service_options& options, std::size
       max_first_messages_(max_active_messages(options)),
       max_ready_calls_(std::clamp<std::size_t>(options.waiting_limit / 4, 1, 1024)),
       has_idle_time_(keys.setup().options.idle_time > duration{0}),
+      takes_runs_(keys.setup().takes_sends_in_bulk()),
       bounds_(threads, {.messages = keys.setup().max_messages(),
                         .outside_calls = keys.setup().cluster ? SIZE_MAX : options.waiting_limit,
-                        .bytes = keys.setup().options.max_message_bytes}) {}
+                        .bytes = keys.setup().options.max_waiting_bytes}) {}
 
 // Other calls to an idle key always may: beyond `max_ready_calls_`, the router bounds them.
 inline bool key_turns::may_go_first(message_kind kind, const loop* near) const noexcept {
@@ -84,14 +86,14 @@ inline bool key_turns::may_go_first(message_kind kind, const loop* near) const n
 
 bool key_turns::try_accept(entity_cell& cell, key_message& message, message_kind kind,
                            bool sender_waits) {
-  cell.lock.lock();
+  cell.lock.lock_quietly();
   return accept_and_unlock(cell, message, kind, sender_waits);
 }
 
 // The ring of the loop bounds these messages.
 bool key_turns::try_accept_send(entity_cell& cell, key_message& message, bool sender_waits) {
   local_keys& keys = cell.keys();
-  cell.lock.lock();
+  cell.lock.lock_quietly();
   if (cell.phase == key_phase::idle && cell.is_alive && !cell.is_new && cell.listed_in == 0 &&
       !keys.is_restricted()) [[likely]] {
     if (loop* const near = keys.scheduler().near(); near != nullptr && near->has_room())
@@ -105,6 +107,18 @@ bool key_turns::try_accept_send(entity_cell& cell, key_message& message, bool se
     }
   }
   return keys.turns().accept_send_and_unlock(cell, message, sender_waits);
+}
+
+// A run that is in a mailbox has closed the residence, and has been counted as a blocked message.
+bool key_turns::try_extend(entity_cell& cell, send_run& run) {
+  const std::size_t thread = keys_.thread();
+  cell.lock.lock_quietly();
+  if (cell.mailbox.last() != &run || !run.is_waiting) [[unlikely]]
+    return unlock_unchanged(cell);
+  bounds_.extend_last(cell.mailbox, thread);
+  cell.lock.unlock();
+  if (loop* const near = hot_loop_of_thread.own) near->note_busy_receiver();
+  return true;
 }
 
 [[gnu::hot, gnu::flatten, gnu::noinline]] bool key_turns::accept_send_and_unlock(
@@ -142,11 +156,13 @@ inline bool key_turns::append_and_unlock(entity_cell& cell, key_message& message
     return unlock_unchanged(cell);
   bounds_.push_send(cell.mailbox, message, keys_.thread());
   if (near != nullptr) near->note_busy_receiver();
-  const bool is_burst = cell.mailbox.waiting() >= burst_memory::min_waiting;
+  cell.lock.advance_home(residence::state::closed);
+  const bool is_burst = takes_runs_ && cell.mailbox.waiting() >= burst_table::min_waiting;
+  const std::uint32_t hash = cell.hash;
   if (cell.holder != nullptr) [[unlikely]]
     count_blocked_mailbox(cell);
   cell.lock.unlock();
-  if (is_burst) bursts_of_thread.note_burst(&cell, cell.hash);
+  if (is_burst && bursts_of_thread.at(hash).receiver != &cell) bursts_of_thread.begin(&cell, hash);
   return true;
 }
 
@@ -301,7 +317,7 @@ error check_bounds(const mailbox_bounds& bounds, const mailbox& box, const key_m
       !bounds.has_room(box, message.kind, sender_waits))
     return overloaded_key("as many messages wait for the key or its service as may (max_messages)");
   if (message.kilobytes == 0 || bounds.has_room_for_bytes(box, sender_waits)) return {};
-  return overloaded_key("as many bytes wait for the key or its service as may (max_message_bytes)");
+  return overloaded_key("as many bytes wait for the key or its service as may (max_waiting_bytes)");
 }
 
 }  // namespace
@@ -437,9 +453,25 @@ void key_turns::hasten(entity_cell& cell, key_effects& effects) const {
   effects.destination = cell.mailbox.first()->is_call() ? make_ready(cell) : list_for_calls(cell);
 }
 
-void key_turns::put_back(entity_cell& cell, owned_message message) {
-  bounds_.push(cell.mailbox, *message.release(), keys_.thread());
-  cell.mailbox.move_last_to_front();
+void key_turns::put_back(entity_cell& cell, key_message& message) noexcept {
+  if (message.kind == message_kind::quick_call)
+    static_cast<quick_call&>(message).is_in_mailbox = true;
+  bounds_.push_front(cell.mailbox, message, keys_.thread());
+}
+
+[[gnu::noinline]] key_message& key_turns::split_run(entity_cell& cell) {
+  auto& run = static_cast<send_run&>(*cell.mailbox.first());
+  key_message& part = *run.take_first().release();
+  cell.mailbox.split_first(part);
+  if (run.count == 0) run.release();
+  return part;
+}
+
+key_message& key_turns::make_first_usual(entity_cell& cell, key_effects& effects) {
+  key_message& first = *cell.mailbox.first();
+  if (first.kind == message_kind::quick_call)
+    return record(cell, static_cast<quick_call&>(first), effects);
+  return first.kind == message_kind::sends ? split_run(cell) : first;
 }
 
 owned_message key_turns::remove_first_send(entity_cell& cell) {
@@ -450,7 +482,9 @@ owned_message key_turns::remove_first_send(entity_cell& cell) {
 
 key_message& key_turns::pop_send(entity_cell& cell) {
   key_message& message = cell.mailbox.pop_send();
-  if (message.is_waiting) bounds_.count_popped_send(keys_.thread());
+  if (message.is_waiting) bounds_.count_popped_send(message, keys_.thread());
+  if (message.kind == message_kind::quick_call)
+    static_cast<quick_call&>(message).is_in_mailbox = false;
   return message;
 }
 
@@ -476,8 +510,7 @@ error key_turns::check_turn(const entity_cell& cell, key_message& first, time_po
        first != nullptr && !cell.is_cleared && !cell.is_paused;) {
     if (first->kind == message_kind::command) break;
     if (first->kind == message_kind::timer) return take_timer(cell);
-    if (first->kind == message_kind::quick_call)
-      first = &record(cell, static_cast<quick_call&>(*first), effects);
+    first = &make_first_usual(cell, effects);
     error problem = check_turn(cell, *first, now);
     owned_message taken = remove(cell, *first);
     if (!problem) {
@@ -520,7 +553,17 @@ void key_turns::leave(entity_cell& cell) {
   cell.lock.unlock();
 }
 
-[[gnu::hot, gnu::flatten, gnu::noinline]] void key_turns::advance_and_unlock(entity_cell& cell) {
+[[gnu::noinline]] void key_turns::leave_evicted(entity_cell& cell) {
+  if (cell.mailbox.first() == nullptr || !(cell.is_closed || keys_.closure())) [[likely]]
+    return leave(cell);
+  key_effects effects;
+  reject_all(cell, keys_.closure() ? keys_.closure() : key_supervisor::closure_of(cell), effects);
+  advance(cell, effects);
+  cell.lock.unlock();
+  apply(cell, effects);
+}
+
+[[gnu::hot, gnu::noinline]] void key_turns::advance_and_unlock(entity_cell& cell) {
   const key_message* const first = cell.mailbox.first();
   if (first != nullptr && first->is_send() && cell.is_alive && !cell.is_cleared &&
       !cell.has_timers()) {
@@ -562,8 +605,9 @@ void key_turns::add_due_timer(entity_cell& cell) {
 void key_turns::push_start(entity_cell& cell, std::uint64_t restarts) {
   actor_start event{.restarts = restarts,
                     .reason = restarts > 0 ? start_reason::restarted : start_reason::created};
-  put_back(cell, make_message(message_kind::start, ids_for_hook(cell.host()), nullptr, &event,
-                              operations_of<actor_start>));
+  put_back(cell, *make_message(message_kind::start, ids_for_hook(cell.host()), nullptr, &event,
+                               operations_of<actor_start>)
+                      .release());
 }
 
 bool key_turns::withdraw_start(entity_cell& cell, key_effects& effects) {
@@ -591,9 +635,8 @@ void key_turns::push_timer(entity_cell& cell) {
 // A timer that is due ends like those that are not, and so does a notice.
 [[gnu::noinline]] void key_turns::reject_all(entity_cell& cell, const error& reason,
                                              key_effects& effects) {
-  while (key_message* first = cell.mailbox.first()) {
-    if (first->kind == message_kind::quick_call)
-      first = &record(cell, static_cast<quick_call&>(*first), effects);
+  while (cell.mailbox.first() != nullptr) {
+    key_message* const first = &make_first_usual(cell, effects);
     const bool is_own = first->kind == message_kind::timer || first->kind == message_kind::notice;
     effects.reject(cell, remove(cell, *first),
                    is_own && (cell.is_closed || cell.is_stored()) ? unwanted_notice() : reason);

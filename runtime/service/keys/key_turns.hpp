@@ -8,7 +8,9 @@
 
 namespace troupe::detail {
 
-using cell_lock = std::unique_lock<spin_lock>;
+class send_run;
+
+using cell_lock = std::unique_lock<cell_mutex>;
 
 enum class delivery : std::uint8_t { accepted, rejected, left_to_cluster };
 
@@ -31,6 +33,8 @@ class key_turns {
   /// The same for a send, and quickest if a hot loop sends to an idle entity.
   [[nodiscard]] static bool try_accept_send(entity_cell& cell, key_message& message,
                                             bool sender_waits);
+  /// Likewise for the next content of a run.
+  [[nodiscard]] bool try_extend(entity_cell& cell, send_run& run);
   /// Adds a command beyond all bounds, behind the first message and earlier commands.
   void push(entity_cell& cell, owned_message message, key_effects& effects);
 
@@ -53,14 +57,18 @@ class key_turns {
   key_message& record(entity_cell& cell, quick_call& quick, key_effects& effects);
   /// For a ready key that has got a call by `record`.
   void hasten(entity_cell& cell, key_effects& effects) const;
-  /// A send that has the key and has not begun is the first in the mailbox again.
-  void put_back(entity_cell& cell, owned_message message);
+  /// A send or a quick call that has the key and has not begun is the first in the mailbox again, which takes it over.
+  void put_back(entity_cell& cell, key_message& message) noexcept;
+  /// For a first message that is a `send_run`: its first content becomes a send of its own. Returns that.
+  static key_message& split_run(entity_cell& cell);
   /// For a running key that is alive or may begin, and whose first message is a send.
   [[nodiscard]] owned_message remove_first_send(entity_cell& cell);
   /// The same for one that is alive. The caller owns the message.
   [[nodiscard]] key_message& pop_send(entity_cell& cell);
   /// Frees a running key, and releases its lock, which the caller must have. The cell may be gone when it returns.
   void leave(entity_cell& cell);
+  /// The same after `put_back`, whose messages may have missed the end of the entity.
+  void leave_evicted(entity_cell& cell);
   /// For a key that is free: it rests, or goes on with its next message.
   void advance(entity_cell& cell, key_effects& effects);
   /// Needs the lock. A stop waits for a handler that has outlived its request only if messages wait behind it.
@@ -92,6 +100,8 @@ class key_turns {
   void enqueue(entity_cell& cell, owned_message message, bool goes_first, key_effects& effects);
   [[nodiscard]] error check_turn(const entity_cell& cell, key_message& first, time_point now) const;
   void advance_and_unlock(entity_cell& cell);
+  /// Makes the first message one that `remove` and `key_requests` know, and returns it.
+  [[nodiscard]] key_message& make_first_usual(entity_cell& cell, key_effects& effects);
   void list_for_all(entity_cell& cell, key_destination destination);
   [[nodiscard]] error find_room(entity_cell& cell, key_message& message, bool sender_waits,
                                 key_effects& effects);
@@ -107,6 +117,7 @@ class key_turns {
   const std::size_t max_first_messages_;  // that are ready without counting as waiting
   const std::size_t max_ready_calls_;
   const bool has_idle_time_;
+  const bool takes_runs_;
   mailbox_bounds bounds_;
 };
 

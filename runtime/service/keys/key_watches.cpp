@@ -60,7 +60,7 @@ bool may_live(const entity_cell& watcher) {
 
 error key_watches::add(entity_cell& cell, std::shared_ptr<service_client> watcher, any_value notice,
                        bool may_begin) {
-  const auto watch = std::make_shared<key_watch>();
+  const auto watch = make_transient<key_watch>();
   watch->watched = cell.shared_from_this();
   watch->watcher_cell = watcher->key_in_memory();
   watch->watcher = std::move(watcher);
@@ -74,7 +74,7 @@ error key_watches::link(entity_cell& first, entity_cell& second) {
   };
   if (std::ranges::any_of(watches_between(first, second), is_link)) return {};
   const auto make = [](entity_cell& watched, entity_cell& watcher) {
-    auto watch = std::make_shared<key_watch>();
+    auto watch = make_transient<key_watch>();
     watch->watched = watched.shared_from_this();
     watch->watcher_cell = watcher.shared_from_this();
     watch->is_link = true;
@@ -192,7 +192,7 @@ life_mark* key_watches::mark_of(const entity_cell& cell) {
 }
 
 life_mark& key_watches::add_mark(entity_cell& cell) {
-  const auto watch = std::make_shared<key_watch>();
+  const auto watch = make_transient<key_watch>();
   watch->watched = cell.shared_from_this();
   watch->mark = std::make_unique<life_mark>();
   cell.more().watches.push_front(watch);
@@ -249,9 +249,9 @@ void key_watches::notify(const shared_watch& watch, const key_end& end) {
   }
   const any_value content = is_due && !watch->is_link ? notice_of(*watch, end) : nullptr;
   if (content) {  // The watcher counts a failure.
-    auto sent = std::make_shared<const sent_notice>(watch, content);
-    std::ignore =
-        watch->watcher->post(enclose(content, std::move(sent)), nullptr, send_mode::if_alive);
+    auto sent = make_transient<sent_notice>(watch, content);
+    std::ignore = watch->watcher->post(enclose<sent_notice>(content, std::move(sent)), nullptr,
+                                       send_mode::if_alive);
     return;
   }
   remove_from_watcher(*watch);

@@ -5,11 +5,15 @@
 #include "messages/error_with_cause.hpp"
 #include "runtime/service/fault_seam.hpp"
 #include "runtime/service/keys/key_client.hpp"
+#include "runtime/service/keys/send_run.hpp"
 
 namespace troupe::detail {
 namespace {
 
 constexpr int max_messages_of_key = 8;  // in a row, while other entities wait
+constexpr std::size_t max_admitted_sends = 16;
+// An entity that has rested for longer is unlikely to get another message before the run of its loop ends.
+constexpr duration max_rest_of_resident = std::chrono::microseconds(50);
 // An untimed handler that spans two ticks gets a time of its own, so that no slow one escapes the histogram.
 constexpr duration min_noticed_time = 2 * watchdog::tick_period;
 // A call with less time left is judged by the exact time.
@@ -25,6 +29,11 @@ bool asks_for_router(const call_attributes& attributes) {
 
 bool has_idempotency_key(const key_message& message) {
   return message.attributes && !message.attributes->idempotency_key.empty();
+}
+
+const void* first_content_of(key_message& message) {
+  return message.kind == message_kind::sends ? static_cast<send_run&>(message).first_content()
+                                             : content_of(message);
 }
 
 std::shared_ptr<worker_activity> activity_of(const lane_setup& setup, handler_runner* worker) {
@@ -67,6 +76,7 @@ lane::lane(local_keys& keys, loop& owner, std::shared_ptr<const lane_setup> setu
       seam_(worker != nullptr ? worker->screen().seam() : nullptr),
       activity_(activity_of(*setup_, worker)),
       suspends_(keys.setup().worker().may_suspend ? keys.setup().suspends : nullptr),
+      checks_(keys.parts().chain->checks),
       reported_background_(successes_.background()),
       reported_of_callers_(successes_.of_callers()) {}
 
@@ -74,95 +84,250 @@ lane::lane(local_keys& keys, loop& owner, std::shared_ptr<const lane_setup> setu
   const bool is_free = loop_.is_hot() && !options_.times_all_messages && calls_.is_open() &&
                        !is_screened() && !keys_.needs_permits();
   samples_ = is_free && timing_.is_quick();
-  defers_records_ = is_free && has_quick_sends_ && runs_in_place_;
-  skips_sends_ = samples_ && has_quick_sends_;
-  runs_series_ = skips_sends_ && !saves_;
-  checks_sends_ = suspends_ != nullptr || spans_.is_on();
+  // The other ways without a record decide under the lock of the cell, where no check may run.
+  defers_records_ = is_free && has_quick_sends_ && runs_in_place_ && checks_.empty();
+  skips_sends_ = samples_ && has_quick_sends_ && checks_.empty();
+  runs_residents_ = samples_ && may_have_residents_;
+  checks_sends_ = suspends_ != nullptr || spans_.is_on() || !checks_.empty();
   if (loop_.is_hot())
     keys_.scheduler().publish_pace(!timing_.may_be_hot(), samples_ && !saves_, defers_records_);
+  if (runs_residents_ && spans_.is_on()) spans_.find_ring(keys_.thread(), keys_.threads());
 }
 
-ready_item lane::run(ready_key key) {
+void lane::run(ready_key key) {
   if (!samples_ && keys_.needs_permits()) [[unlikely]] {
     loop_.count_message();
     report_successes();
-    key_scheduler::put_back(ready_item(key));
-    return {};
+    return key_scheduler::put_back(ready_item(key));
   }
-  if (!key_turns::claim(key)) [[unlikely]]
-    return {};
-  entity_cell& cell = *key.cell;
-  if (runs_series_ && timing_.until_sample() > 0 && is_plain_send(cell, cell.mailbox.first()))
-    return run_series(cell);
-  run_claimed(cell);
-  return {};
+  if (key_turns::claim(key) && !(runs_residents_ && try_admit(*key.cell))) run_claimed(*key.cell);
 }
 
-inline bool lane::is_plain_send(const entity_cell& cell, key_message* first) const {
-  if (first == nullptr || !first->is_plain || !cell.is_alive || !cell.worker) [[unlikely]]
+inline bool lane::suits_resident(const key_message& message, const void* content) const {
+  const trace_id& trace = message.ids.trace;
+  if (message.kind == message_kind::quick_call) {
+    return defers_records_ && !suspends(content) && !spans_.wants(trace) &&
+           static_cast<const quick_call&>(message).deadline > loop_.now() + min_time_without_clock;
+  }
+  return !checks_sends_ ||
+         (!suspends(content) && (!spans_.wants(trace) || spans_.may_be_brief(trace)));
+}
+
+inline bool lane::passes_checks(const void* content, time_point deadline, time_point now) const {
+  for (const interceptors::request_check* const check : checks_) {
+    if (!check->passes(content, deadline, now)) return false;
+  }
+  return true;
+}
+
+inline bool lane::may_reside(const entity_cell& cell) const {
+  return cell.is_alive && cell.worker && (!cell.extras || cell.extras->deferred_calls == 0);
+}
+
+inline bool lane::try_admit(entity_cell& cell) {
+  key_message* const first = cell.mailbox.first();
+  if (first == nullptr || !first->is_plain ||
+      (first->next == nullptr && first->count == 1 &&
+       loop_.now() - cell.used > max_rest_of_resident) ||
+      !may_reside(cell) || !suits_resident(*first, first_content_of(*first)))
     return false;
-  return !checks_sends_ || !(suspends(storage_of(*first)) || spans_.wants(first->ids.trace));
+  residents& all = loop_.own_residents();
+  if (all.is_full() || !all.has_room()) return false;
+  admit(cell);
+  return true;
 }
 
-inline bool lane::ends_row(const entity_cell& cell, int in_row) const {
-  return cell.mailbox.first() == nullptr ||
-         (in_row >= max_messages_of_key && loop_.has_other_work());
+[[gnu::noinline, gnu::flatten]] void lane::admit(entity_cell& cell) {
+  residents& all = loop_.own_residents();
+  residence& home = all.prepare(cell, *this);
+  std::size_t sends = 0;
+  for (bool takes_next = true; takes_next;) {
+    key_message& message = keys_.turns().pop_send(cell);
+    sends += message.count;
+    all.push(home, message);
+    key_message* const next = cell.mailbox.first();
+    takes_next = next != nullptr && next->is_plain && sends < max_admitted_sends &&
+                 all.has_room() && suits_resident(*next, first_content_of(*next));
+  }
+  all.admit(home);
+  cell.lock.unlock();
 }
 
-inline bool lane::is_own_key(ready_item item) const {
-  return item && !item.is_turn() && &item.key().cell->keys() == &keys_;
+inline void lane::clear(residents::entry& ended) {
+  residence& home = *ended.home;
+  loop_.own_residents().pop(ended);
+  if (--home.messages == 0 && home.status() != residence::state::open) [[unlikely]]
+    evict(home);
 }
 
-inline ready_item lane::run_series(entity_cell& first) {
-  const std::uint32_t planned = timing_.until_sample();
-  std::uint32_t left = planned;
-  const series_end end = run_plain_sends(&first, left);
-  const std::uint32_t count = planned - left;
+template <bool Checks>
+inline bool lane::run_content(residents::entry& next, const void* content, bool is_timed,
+                              unusual_send& unusual) {
+  const residence& home = *next.home;
+  key_message& message = *next.message;
+  bool may_run = home.status() != residence::state::recalled;
+  std::uint64_t span = 0;
+  if (Checks && may_run) {
+    if (suspends_ != nullptr && suspends_(content)) {
+      if (message.kind == message_kind::sends)
+        unusual = {.entry = &next};  // Only a mailbox splits a run.
+      return false;
+    }
+    const bool is_traced = spans_.wants(message.ids.trace);
+    may_run = (!is_traced || spans_.may_be_brief(message.ids.trace)) &&
+              passes_checks(content, loop_.now() + send_time_, loop_.now());
+    if (!may_run) message.is_plain = false;
+    if (may_run && is_traced) span = spans_.begin_brief(message.ids.trace, loop_.now());
+  }
+  if (!may_run) [[unlikely]] {
+    unusual = {.entry = &next};
+    return false;
+  }
+  const handler_turn::outcome reached = in_place_.run(home, message, content, span);
+  if (reached != handler_turn::outcome::succeeded || is_timed || loop_.has_ticked()) [[unlikely]] {
+    unusual = {.entry = &next, .has_run = true, .reached = reached, .span = span};
+    return false;
+  }
+  if (span != 0) spans_.end_brief();
+  return true;
+}
+
+// This is the path of most messages of a busy node. It reads no clock, and takes no lock of an entity.
+template <bool Checks>
+inline residents::entry* lane::run_series(residents::entry* next, std::size_t& left,
+                                          unusual_send& unusual) {
+  residents& all = loop_.own_residents();
+  do {
+    if (key_message& message = *next->message; message.kind == message_kind::send) [[likely]] {
+      if (!run_content<Checks>(*next, storage_of(message), false, unusual)) break;
+      --left;
+      delete_plain_message(message);
+    } else if (message.kind == message_kind::sends) {
+      auto& run = static_cast<send_run&>(message);
+      for (; run.count > 0; --left, run.destroy_first()) {
+        if (left == 0 || !run_content<Checks>(*next, run.first_content(), false, unusual))
+          return next;
+      }
+      run.release();
+    } else {
+      break;
+    }
+    clear(*next);
+    next = all.next();
+  } while (next != nullptr && left > 0 && next->home->runner == this);
+  return next;
+}
+
+[[gnu::hot, gnu::noinline, gnu::flatten]] residents::entry* lane::run_resident_sends(
+    residents::entry& first, std::size_t& left) {
+  const std::size_t planned = std::min<std::size_t>(left, timing_.until_sample());
+  if (planned == 0 || !runs_residents_) [[unlikely]] {
+    --left;
+    runs_residents_ ? run_resident_sample(first) : evict(*first.home);
+    return loop_.own_residents().next();
+  }
+  std::size_t rest = planned;
+  unusual_send unusual;
+  residents::entry* next = nullptr;
+  {
+    const in_place_run::request_times times{loop_.now() + send_time_, &origin_of_plain_send};
+    const running_handler running(*this, loop_.now(), times.deadline);
+    const in_place_run::series series(in_place_, times, nullptr);
+    next = checks_sends_ ? run_series<true>(&first, rest, unusual)
+                         : run_series<false>(&first, rest, unusual);
+  }
+  const auto count = static_cast<std::uint32_t>(planned - rest);
+  left -= count;
   timing_.skip(count);
   loop_.count_quick_sends(count);
   successes_.add_untimed(true, count);
-  if (end.unusual != nullptr) finish_series(end);
-  return end.foreign;
+  if (unusual.entry == nullptr) [[likely]]
+    return next;
+  end_resident_send(unusual, loop_.now(), false);
+  return loop_.own_residents().next();
 }
 
-// This is the path of most messages of a busy node. It reads no clock, and ends before the next sample. `left` counts down
-// the sends that have succeeded.
-inline lane::series_end lane::run_plain_sends(entity_cell* cell, std::uint32_t& left) {
-  loop& own = loop_;
-  const time_point now = own.now();
-  const in_place_run::request_times times{now + send_time_, &origin_of_plain_send};
-  const running_handler running(*this, now, times.deadline);
-  const in_place_run::series series(in_place_, times, nullptr);
-  for (int in_row = 1;; ++in_row) {
-    key_message& message = keys_.turns().pop_send(*cell);
-    const bool may_have_timers = cell->extras != nullptr;
-    cell->lock.unlock();
-    const handler_turn::outcome reached =
-        in_place_.run_object(*cell, message, storage_of(message), may_have_timers);
-    if (reached != handler_turn::outcome::succeeded || own.has_ticked()) [[unlikely]]
-      return {.unusual = cell, .send = &message, .reached = reached};
-    delete_plain_message(message);
-    --left;
-    cell->lock.lock();
-    cell->used = now;
-    if (ends_row(*cell, in_row)) [[likely]] {
-      keys_.turns().leave(*cell);
-      const ready_item item = own.next();
-      if (!is_own_key(item)) return {.foreign = item};
-      if (!key_turns::claim(item.key())) return {};
-      cell = item.key().cell;
-      in_row = 0;
-    }
-    if (left == 0 || !is_plain_send(*cell, cell->mailbox.first())) [[unlikely]]
-      return {.unusual = cell};
+[[gnu::noinline]] void lane::run_resident_sample(residents::entry& next) {
+  const time_point start = begin_measuring();
+  unusual_send sample;
+  {
+    const in_place_run::request_times times{start + send_time_, &origin_of_plain_send};
+    const running_handler running(*this, start, times.deadline);
+    const in_place_run::series series(in_place_, times, nullptr);
+    std::ignore = run_content<true>(next, first_content_of(*next.message), true, sample);
   }
+  end_resident_send(sample, start, true);
 }
 
-[[gnu::noinline]] void lane::finish_series(const series_end& end) {
-  entity_cell& cell = *end.unusual;
-  if (end.send == nullptr) return run_claimed(cell);
-  if (end_quick_send(cell, {owned_message(end.send), end.reached}) == key_fate::kept)
-    keys_.turns().leave(cell);
+[[gnu::noinline]] void lane::end_resident_send(const unusual_send& send, time_point start,
+                                               bool is_timed) {
+  residents::entry& entry = *send.entry;
+  if (!send.has_run) return evict(*entry.home);
+  auto* const run =
+      entry.message->kind == message_kind::sends ? static_cast<send_run*>(entry.message) : nullptr;
+  ended_send ended{run != nullptr ? run->take_first() : owned_message(entry.message), send.reached};
+  std::vector<tracing::span> spans;
+  if (send.span != 0 && send.reached == handler_turn::outcome::succeeded && !loop_.has_ticked()) {
+    spans_.end_brief();
+  } else if (send.span != 0) {
+    ended.message->ids.trace.position.span = send.span;
+    spans = spans_.spans_of_brief();
+  }
+  is_sample_ = is_timed && timing_.takes_sample();
+  std::ignore = end_send(*entry.home->cell, std::move(ended), start, is_timed, std::move(spans));
+  if (run != nullptr && run->count > 0) return;
+  if (run != nullptr) run->release();
+  clear(entry);
+}
+
+bool lane::run_resident_alone(residents::entry& next) {
+  key_message& message = *next.message;
+  const bool is_call = message.kind == message_kind::quick_call;
+  if (suspends_ != nullptr && message.kind != message_kind::sends &&
+      suspends_(is_call ? static_cast<quick_call&>(message).request.get() : storage_of(message))) {
+    run_resident_turn(next);
+    return true;
+  }
+  if (is_call) run_resident_call(next);
+  return is_call;
+}
+
+[[gnu::hot, gnu::noinline, gnu::flatten]] void lane::run_resident_turn(residents::entry& next) {
+  residence& home = *next.home;
+  key_message& message = *next.message;
+  const time_point now = loop_.now();
+  if (home.status() == residence::state::recalled || home.messages > 1 || !runs_residents_ ||
+      !defers_records_ || spans_.wants(message.ids.trace) || !may_suspend(now) ||
+      !(message.kind == message_kind::quick_call
+            ? static_cast<quick_call&>(message).deadline > now + min_time_without_clock
+            : timing_.skips_message())) [[unlikely]]
+    return evict(home);
+  loop_.count_quick_sends(1);
+  start_unrecorded(loop_.own_residents().depart(next, now), message, now, false);
+}
+
+[[gnu::hot, gnu::noinline, gnu::flatten]] void lane::run_resident_call(residents::entry& next) {
+  residence& home = *next.home;
+  auto& call = static_cast<quick_call&>(*next.message);
+  if (home.status() == residence::state::recalled || !runs_residents_ || !defers_records_ ||
+      spans_.wants(call.ids.trace) || call.deadline <= loop_.now() + min_time_without_clock)
+      [[unlikely]]
+    return evict(home);
+  any_value response;
+  {
+    const in_place_run::request_times times{call.deadline, &call.origin};
+    const running_handler running(*this, loop_.now(), call.deadline);
+    const in_place_run::series single(in_place_, times, &response);
+    if (in_place_.run_call(home, call) == handler_turn::outcome::failed) [[unlikely]]
+      response.reset();
+  }
+  loop_.count_quick_sends(1);
+  const bool is_quick = response && !loop_.has_ticked();
+  if (is_quick) [[likely]]
+    successes_.add_untimed(call.origin.source != call_origin::kind::caller);
+  if (is_quick || count_timed_call(*home.cell, call, response, loop_.now(), false)) [[likely]]
+    call.succeed(std::move(response), &loop_);
+  clear(next);
 }
 
 [[gnu::noinline, gnu::flatten]] void lane::run_claimed(entity_cell& cell) {
@@ -177,6 +342,7 @@ inline void lane::run_key(entity_cell& cell) {
   key_message* first = cell.mailbox.first();
   for (int in_row = 1; first != nullptr; ++in_row) {
     key_fate fate = key_fate::kept;
+    if (first->kind == message_kind::sends) first = &key_turns::split_run(cell);
     if (is_quick_send<Saves>(cell, *first)) {
       fate = run_quick_send<Saves>(cell);
     } else {
@@ -208,7 +374,7 @@ inline bool lane::is_quick_send(const entity_cell& cell, key_message& first) {
          (suspends_ == nullptr || !suspends_(content_of(first))) && timing_.skips_message();
 }
 
-// This is the path of most messages of a busy node. It reads no clock.
+// It reads no clock.
 template <bool Saves>
 inline lane::key_fate lane::run_quick_send(entity_cell& cell) {
   ended_send send{keys_.turns().remove_first_send(cell)};
@@ -217,11 +383,11 @@ inline lane::key_fate lane::run_quick_send(entity_cell& cell) {
     const running_handler running(*this, now, now + send_time_);
     const in_place_run::request_times times{now + send_time_, &origin_of_plain_send};
     if constexpr (Saves) {
-      send.reached = in_place_.run_borrowed(cell, *send.message, times, now, send.keeps_key);
+      send.reached = in_place_.run_borrowed(cell, *send.message, times, now, nullptr);
+      send.keeps_key = in_place_.give_back(send.reached);
     } else {
-      const bool has_timers = cell.has_timers();
       cell.lock.unlock();
-      send.reached = in_place_.run(cell, *send.message, times, has_timers, nullptr);
+      send.reached = in_place_.run(cell, *send.message, times, nullptr);
     }
   }
   if (send.reached != handler_turn::outcome::succeeded || (Saves && !send.keeps_key) ||
@@ -266,64 +432,68 @@ inline time_point lane::begin_step() {
   return begin_measuring();
 }
 
-inline lane::key_fate lane::run_unrecorded(entity_cell& cell) {
+[[gnu::hot, gnu::noinline, gnu::flatten]] lane::key_fate lane::run_unrecorded(entity_cell& cell) {
   loop_.count_message();
   key_message& message = keys_.turns().pop_send(cell);
   if (message.kind == message_kind::quick_call) {
     auto& call = static_cast<quick_call&>(message);
-    call.is_in_mailbox = false;
     if (!suspends(call.request.get())) {
-      const bool has_timers = cell.has_timers();
       cell.lock.unlock();
-      run_quick_call(cell, call, has_timers);
+      run_quick_call(cell, call);
       cell.lock.lock();
       cell.used = loop_.now();
       return key_fate::kept;
     }
   }
-  key_timers timers;
-  if (cell.has_timers()) timers.swap(cell.extras->timers);
   cell.lock.unlock();
   const bool is_timed = !samples_;
-  const time_point start = begin_step();
+  start_unrecorded(cell, message, begin_step(), is_timed);
+  return key_fate::passed_on;
+}
+
+inline void lane::start_unrecorded(entity_cell& cell, key_message& message, time_point start,
+                                   bool is_timed) {
   lane_turn& begun = turns_.take();
   begun.runner = this;
-  if (!timers.empty()) begun.timers.swap(timers);
   const request_id id = message.ids.request;
   try {
     const running_handler running(*this, start, start + send_time_);
-    begun.start_unrecorded(cell, message, slot_, start, is_timed);
+    begun.start_unrecorded(cell, message, slot_, start, start + send_time_, is_timed);
   } catch (...) {
     begun.crash(in_place_.report_crash(id));
   }
   settle(begun, start, is_timed, false);
-  return key_fate::passed_on;
 }
 
-inline void lane::run_quick_call(entity_cell& cell, quick_call& call, bool has_timers) {
+[[gnu::hot, gnu::noinline, gnu::flatten]] void lane::run_quick_call(entity_cell& cell,
+                                                                    quick_call& call) {
   const bool is_timed = !samples_;
   const time_point start = begin_step();
   any_value response;
-  handler_turn::outcome reached{};
   {
     const running_handler running(*this, start, call.deadline);
-    const in_place_run::request_times times{call.deadline, &call.origin};
-    const in_place_run::series single(in_place_, times, &response);
-    reached = in_place_.run_object(cell, call, call.request.get(), has_timers);
+    if (in_place_.run(cell, call, {call.deadline, &call.origin}, &response) ==
+        handler_turn::outcome::failed)
+      response.reset();
   }
-  if (reached == handler_turn::outcome::failed) [[unlikely]]
-    return end_quick_call(cell, call, nullptr, start);
+  const bool is_quick = response && !is_timed && !loop_.has_ticked();
+  if (is_quick) successes_.add_untimed(call.origin.source != call_origin::kind::caller);
+  if (is_quick || count_timed_call(cell, call, response, start, is_timed))
+    call.succeed(std::move(response), nullptr);
+}
+
+[[gnu::noinline]] bool lane::count_timed_call(entity_cell& cell, quick_call& call,
+                                              any_value& response, time_point start,
+                                              bool is_timed) {
+  if (response) note_end_of_step(start, is_timed, false);
+  const duration elapsed = loop_.now() - start;
+  if (!response || elapsed >= min_noticed_time) {
+    end_quick_call(cell, call, std::move(response), start);
+    return false;
+  }
   const bool is_background = call.origin.source != call_origin::kind::caller;
-  if (is_timed || loop_.has_ticked()) [[unlikely]] {
-    note_end_of_step(start, is_timed, false);
-    const duration elapsed = loop_.now() - start;
-    if (elapsed >= min_noticed_time) return end_quick_call(cell, call, std::move(response), start);
-    is_timed ? successes_.add(elapsed, is_background) : successes_.add_untimed(is_background);
-  } else {
-    successes_.add_untimed(is_background);
-  }
-  call.wait.owns_response = true;
-  call.respond(std::move(response));
+  is_timed ? successes_.add(elapsed, is_background) : successes_.add_untimed(is_background);
+  return true;
 }
 
 // Without a response, its handler has failed.
@@ -332,6 +502,7 @@ inline void lane::run_quick_call(entity_cell& cell, quick_call& call, bool has_t
   key_requests& requests = keys_.requests();
   const std::shared_ptr<key_request> record = requests.record_of_running(cell, call, start);
   record->start = start;
+  if (response) response = small_value::lasting(std::move(response));
   requests.begin(*record, slot_.path, start);
   end_call(*record, response ? attempt_outcome(std::move(response)) : in_place_.take_failure(),
            start, false);
@@ -350,17 +521,22 @@ bool lane::count_unrecorded(const call_context& context, time_point start, bool 
 void lane::leave_key(entity_cell& cell, key_timers& timers) {
   cell.lock.lock();
   if (!timers.empty() && !cell.is_cleared) cell.more().timers.swap(timers);
-  cell.used = loop_.now();
-  keys_.turns().leave(cell);
+  const duration time = loop_.now() - std::exchange(cell.used, loop_.now());
+  if (runs_residents_ && time <= max_rest_of_resident && cell.mailbox.first() == nullptr &&
+      may_reside(cell) && !loop_.own_residents().is_full()) {
+    loop_.own_residents().admit(loop_.own_residents().prepare(cell, *this));
+    cell.lock.unlock();
+  } else {
+    keys_.turns().leave(cell);
+  }
   if (!timers.empty()) timers.clear();
 }
 
 [[gnu::noinline, gnu::flatten]] lane::key_fate lane::run_next_message(entity_cell& cell) {
   loop_.count_message();
   has_run_time_ = false;
-  const bool has_timers = cell.has_timers();
   owned_message message = take_message(cell);
-  if (!message || run_message(cell, std::move(message), has_timers) == key_fate::passed_on)
+  if (!message || run_message(cell, std::move(message)) == key_fate::passed_on)
     return key_fate::passed_on;
   if (!has_quick_sends_ && keys_.setup().options.idle_time > duration{0}) read_clock();
   cell.lock.lock();
@@ -381,7 +557,7 @@ inline owned_message lane::take_message(entity_cell& cell) {
 }
 
 inline bool lane::may_skip_clock(const key_message& message, bool is_suspending) {
-  if (!samples_ || !runs_in_place_ || options_.max_open != SIZE_MAX ||
+  if (!samples_ || !runs_in_place_ || options_.max_open != SIZE_MAX || !checks_.empty() ||
       (message.attributes && asks_for_router(*message.attributes)) ||
       has_idempotency_key(message) || spans_.wants(message.ids.trace) ||
       (is_suspending && !may_suspend(loop_.now())))
@@ -393,14 +569,14 @@ inline bool lane::may_skip_clock(const key_message& message, bool is_suspending)
          call.deadline > loop_.now() + min_time_without_clock;
 }
 
-inline lane::key_fate lane::run_message(entity_cell& cell, owned_message message, bool has_timers) {
+inline lane::key_fate lane::run_message(entity_cell& cell, owned_message message) {
   const bool starts = message->kind == message_kind::start;
   const bool is_suspending =
       (start_suspends_ && (starts || !cell.worker)) || (!starts && suspends(content_of(*message)));
   if (!may_skip_clock(*message, is_suspending))
     return run_timed_message(cell, std::move(message), is_suspending);
   if (!is_suspending) {
-    run_call(cell, call_of(*message.release()), loop_.now(), false, has_timers);
+    run_call(cell, call_of(*message.release()), loop_.now(), false);
     return key_fate::kept;
   }
   const std::shared_ptr<key_request> request =
@@ -426,6 +602,9 @@ inline lane::key_fate lane::run_message(entity_cell& cell, owned_message message
     const time_point turn_start = message->is_call() ? call_of(*message).start : start;
     spans = spans_.begin_alone(message->ids.trace, turn_start, start);
   }
+  if (saves_ && message->is_call() && !is_suspending && spans.empty() &&
+      try_borrow_for(cell, call_of(*message), start))
+    return run_borrowed_call(cell, call_of(*message.release()), start);
   if (!runs_in_place_ || is_suspending || message->kind == message_kind::timer || is_screened() ||
       has_idempotency_key(*message)) {
     run_turn(timed_record_of(cell, std::move(message), start, std::move(spans)), start,
@@ -434,14 +613,14 @@ inline lane::key_fate lane::run_message(entity_cell& cell, owned_message message
   }
   if (message->is_call()) {
     call_of(*message).spans = std::move(spans);
-    run_call(cell, call_of(*message.release()), start, true, true);
+    run_call(cell, call_of(*message.release()), start, true);
     return key_fate::kept;
   }
   ended_send send{std::move(message)};
   {
     const running_handler running(*this, start, start + send_time_);
-    send.reached = in_place_.run(cell, *send.message, {start + send_time_, &origin_of_plain_send},
-                                 true, nullptr);
+    send.reached =
+        in_place_.run(cell, *send.message, {start + send_time_, &origin_of_plain_send}, nullptr);
   }
   return end_send(cell, std::move(send), start, true, std::move(spans));
 }
@@ -467,6 +646,11 @@ bool lane::may_begin(key_message& message, time_point now) const {
     const caf::actor published = slot_.handle.get();
     if (!published || (published.address() != setup_->queue->worker && needs_messages(published)))
       return false;
+  }
+  if (!checks_.empty() && message.kind != message_kind::start) {
+    const void* const content = content_of(message);
+    const time_point deadline = message.is_call() ? call_of(message).deadline : now + send_time_;
+    if (content == nullptr || !passes_checks(content, deadline, now)) return false;
   }
   return message.ids.request ||
          !prepare_message(*keys_.host, message.ids.request, message.ids.trace, nullptr);
@@ -531,18 +715,17 @@ inline bool lane::may_suspend(time_point now) const {
 [[gnu::noinline]] void lane::hand_over(key_request& request, attempt_outcome&& outcome) {
   if (!is_closed_) report_successes();
   keys_.requests().hand_over(request, std::move(outcome), routes());
-  samples_ = defers_records_ = skips_sends_ = runs_series_ = false;
+  samples_ = defers_records_ = skips_sends_ = runs_residents_ = false;
 }
 
-inline void lane::run_call(entity_cell& cell, key_request& call, time_point start, bool is_timed,
-                           bool has_timers) {
+inline void lane::run_call(entity_cell& cell, key_request& call, time_point start, bool is_timed) {
   const std::shared_ptr<key_request> alive = call.self;
   keys_.requests().begin(call, slot_.path, start);
   any_value response;
   handler_turn::outcome reached{};
   {
     const running_handler running(*this, start, call.deadline);
-    reached = in_place_.run(cell, call, {call.deadline, &call.origin}, has_timers, &response);
+    reached = in_place_.run(cell, call, {call.deadline, &call.origin}, &response);
   }
   if (reached == handler_turn::outcome::failed) [[unlikely]]
     return end_call(call, in_place_.take_failure(), start, is_timed);
@@ -550,6 +733,63 @@ inline void lane::run_call(entity_cell& cell, key_request& call, time_point star
   if (!key_requests::claim(call)) return;
   successes_.add_untimed(call.origin.source != call_origin::kind::caller);
   keys_.requests().succeed(call, std::move(response), start, routes());
+}
+
+// A call from another node has a cluster that follows its turn.
+inline bool lane::try_borrow_for(entity_cell& cell, const key_request& call, time_point start) {
+  if (!samples_ || has_idempotency_key(call) || call.deadline > start + send_time_ ||
+      envelope_of<remote_request>(call.request) != nullptr)
+    return false;
+  cell_lock hold(cell.lock);
+  return !cell.is_cleared && in_place_.may_borrow(cell) && hold.release() != nullptr;
+}
+
+// Its change takes effect only if this lane has won the response.
+[[gnu::noinline, gnu::flatten]] lane::key_fate lane::run_borrowed_call(entity_cell& cell,
+                                                                       key_request& call,
+                                                                       time_point start) {
+  using outcome = handler_turn::outcome;
+  const std::shared_ptr<key_request> alive = call.self;
+  keys_.requests().begin(call, slot_.path, start);
+  cell.extras->busy_time += timing_.mean();
+  any_value response;
+  outcome reached{};
+  {
+    const running_handler running(*this, start, call.deadline);
+    reached = in_place_.run_borrowed(cell, call, {call.deadline, &call.origin}, start, &response);
+  }
+  const time_point now = measure(start);
+  const bool has_won = key_requests::claim(call);
+  const bool is_owner = keys_.gate().is_open_at(now) || in_place_.has_released_key() ||
+                        call.origin.source == call_origin::kind::send;
+  const bool is_late = now > call.deadline;
+  if (!has_won || is_late || !is_owner) reached = outcome::failed;
+  const bool keeps_key = in_place_.give_back(reached);
+  const key_fate fate = keeps_key ? key_fate::kept : key_fate::passed_on;
+  if (reached == outcome::succeeded) [[likely]] {
+    count_success(now - call.start, false, call.origin.source != call_origin::kind::caller);
+    keys_.requests().succeed(call, std::move(response), now, routes());
+    return fate;
+  }
+  caf::error reason = in_place_.take_failure();
+  if (!has_won) return fate;
+  if (!reason && is_late)
+    reason = error_with_cause({errc::deadline_exceeded, "no answer before the deadline"});
+  return fail_borrowed_call(call, reason, keeps_key);
+}
+
+// Only a call that has its entity can be tried again. Without a reason, the node may have lost the entity.
+[[gnu::noinline]] lane::key_fate lane::fail_borrowed_call(key_request& call,
+                                                          const caf::error& reason,
+                                                          bool keeps_key) {
+  key_requests& requests = keys_.requests();
+  if (!reason || !keeps_key) {
+    requests.reject(*call.cell, owned_message(&call),
+                    reason ? to_error(reason) : uncertain_owner());
+    return keeps_key ? key_fate::kept : key_fate::passed_on;
+  }
+  if (requests.take_key(call)) hand_over(call, reason);
+  return key_fate::passed_on;
 }
 
 [[gnu::noinline]] void lane::end_call(key_request& call, attempt_outcome&& outcome,
@@ -560,8 +800,8 @@ inline void lane::run_call(entity_cell& cell, key_request& call, time_point star
   complete(call, std::move(outcome), now);
 }
 
-[[gnu::noinline, gnu::flatten]] void lane::run_turn(const std::shared_ptr<key_request>& request,
-                                                    time_point start, bool is_suspending) {
+[[gnu::noinline]] void lane::run_turn(const std::shared_ptr<key_request>& request, time_point start,
+                                      bool is_suspending) {
   key_requests& requests = keys_.requests();
   if (!requests.take_key(*request)) return;
   const bool is_timed = request->timed != key_request::timing::none;
@@ -606,21 +846,46 @@ inline void lane::run_call(entity_cell& cell, key_request& call, time_point star
   if (seam_ != nullptr) seam_->after_handler();
 }
 
-[[gnu::noinline, gnu::flatten]] void lane::resume(lane_turn& resumed) {
+void lane::resume(lane_turn& resumed) {
   loop_.count_message();
-  if (!resumed.claim()) return;
+  if (resumed.claim()) go_on(resumed, nullptr);
+}
+
+[[gnu::hot, gnu::noinline, gnu::flatten]] void lane::resume(quick_call& answered) {
+  loop_.count_quick_sends(1);
+  lane_turn& resumed = *answered.caller;
+  if (!samples_ || !timing_.skips_message()) [[unlikely]]
+    return go_on(resumed, &answered);
+  resumed.runner = this;
+  const time_point start = loop_.now();
+  try {
+    const running_handler running(*this, start, start + send_time_);
+    resumed.run_response(answered);
+  } catch (...) {
+    crash(resumed);
+  }
+  settle(resumed, start, false, true);
+}
+
+[[gnu::cold, gnu::noinline]] void lane::crash(lane_turn& resumed) {
+  const std::shared_ptr<key_request>& request = resumed.unanswered();
+  resumed.crash(in_place_.report_crash(request ? request->ids.request : request_id{}));
+}
+
+[[gnu::hot, gnu::noinline, gnu::flatten]] void lane::go_on(lane_turn& resumed,
+                                                           quick_call* answered) {
   resumed.runner = this;
   const bool is_timed = !samples_ || !timing_.skips_message();
   is_sample_ = is_timed && samples_ && timing_.takes_sample();
   if (!timing_.is_quick()) loop_.share();
   const time_point start = is_timed ? begin_measuring() : loop_.now();
-  while (resumed.has_next() && !owes_time()) {
+  while (answered != nullptr || (resumed.has_next() && !owes_time())) {
     try {
       const running_handler running(*this, start, start + send_time_);
-      resumed.run_next();
+      answered != nullptr ? resumed.run_response(*std::exchange(answered, nullptr))
+                          : resumed.run_next();
     } catch (...) {
-      const std::shared_ptr<key_request>& request = resumed.unanswered();
-      resumed.crash(in_place_.report_crash(request ? request->ids.request : request_id{}));
+      crash(resumed);
     }
   }
   settle(resumed, start, is_timed, true);
@@ -647,7 +912,7 @@ inline void lane::settle(lane_turn& turn_that_ran, time_point start, bool is_tim
     calls_.record_later_work(gate(), start, end);
 }
 
-inline void lane::respond(lane_turn& ended, bool knows_time) {
+[[gnu::noinline]] void lane::respond(lane_turn& ended, bool knows_time) {
   const std::shared_ptr<key_request>& request = ended.unanswered();
   if (!knows_time && (request->timed != key_request::timing::none ||
                       request->deadline <= loop_.now() + min_time_without_clock))

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <span>
+
 #include "runtime/routing/call_spans.hpp"
 #include "runtime/service/keys/in_place_run.hpp"
 #include "runtime/service/keys/lane_turn.hpp"
@@ -20,10 +22,15 @@ class alignas(2 * cache_line_bytes) lane {
   [[nodiscard]] const lane_setup* setup() const noexcept { return setup_.get(); }
   /// Precedes each run of its loop.
   void refresh();
-  /// These two are for items that have left a ready queue. The first may take further ones from its loop, and returns one
-  /// that is not its own.
-  [[nodiscard]] ready_item run(ready_key key);
+  /// These two are for items that have left a ready queue.
+  void run(ready_key key);
   void resume(lane_turn& resumed);
+  /// See `loop::go_on_with`.
+  void resume(quick_call& answered);
+  /// Runs sends of its residents from the head of their queue on, and counts `left` down. Returns `residents::next`.
+  [[nodiscard]] residents::entry* run_resident_sends(residents::entry& first, std::size_t& left);
+  /// Runs a call, or a send whose handler may suspend. Returns false for any other message.
+  [[nodiscard]] bool run_resident_alone(residents::entry& next);
   void report_successes();
 
   // For a turn without a record that it runs.
@@ -49,20 +56,36 @@ class alignas(2 * cache_line_bytes) lane {
     bool keeps_key = true;
   };
 
-  /// What has ended a series of sends.
-  struct series_end {
-    ready_item foreign = {};
-    entity_cell* unusual = nullptr;  // It is running and locked, unless `send` has run for it.
-    key_message* send = nullptr;
+  /// For a running entity that is locked. After true it is a resident, and unlocked.
+  [[nodiscard]] bool try_admit(entity_cell& cell);
+  void admit(entity_cell& cell);
+  [[nodiscard]] bool may_reside(const entity_cell& cell) const;
+  /// These two say whether a content may run on a resident. Only the second runs code of the program.
+  [[nodiscard]] bool suits_resident(const key_message& message, const void* content) const;
+  [[nodiscard]] bool passes_checks(const void* content, time_point deadline, time_point now) const;
+  /// The send of a resident that has ended a series.
+  struct unusual_send {
+    residents::entry* entry = nullptr;
+    bool has_run = false;
     handler_turn::outcome reached = handler_turn::outcome::succeeded;
+    std::uint64_t span = 0;  // see `call_spans::begin_brief`
   };
-
-  [[nodiscard]] ready_item run_series(entity_cell& first);
-  [[nodiscard]] series_end run_plain_sends(entity_cell* cell, std::uint32_t& left);
-  [[nodiscard]] bool is_plain_send(const entity_cell& cell, key_message* first) const;
-  [[nodiscard]] bool ends_row(const entity_cell& cell, int in_row) const;
-  [[nodiscard]] bool is_own_key(ready_item item) const;
-  void finish_series(const series_end& end);
+  /// Needs an `in_place_run::series`. Returns whether the content has had a quick success. Otherwise it sets `unusual`,
+  /// unless its handler may suspend.
+  template <bool Checks>
+  [[nodiscard]] bool run_content(residents::entry& next, const void* content, bool is_timed,
+                                 unusual_send& unusual);
+  /// `left` counts down the quick successes.
+  template <bool Checks>
+  [[nodiscard]] residents::entry* run_series(residents::entry* next, std::size_t& left,
+                                             unusual_send& unusual);
+  void run_resident_call(residents::entry& next);
+  void run_resident_turn(residents::entry& next);
+  void run_resident_sample(residents::entry& next);
+  void end_resident_send(const unusual_send& send, time_point start, bool is_timed);
+  void evict(residence& home) { loop_.own_residents().evict(home, loop_.now()); }
+  /// Takes a message that has run out of the queue. The entity is evicted if its mailbox has the next one.
+  void clear(residents::entry& ended);
   /// Runs messages of a running entity that is locked, and leaves it.
   void run_claimed(entity_cell& cell);
 
@@ -75,14 +98,19 @@ class alignas(2 * cache_line_bytes) lane {
   [[nodiscard]] key_fate run_quick_send(entity_cell& cell);
   [[nodiscard]] bool needs_no_record(const entity_cell& cell, key_message& first);
   [[nodiscard]] key_fate run_unrecorded(entity_cell& cell);
-  void run_quick_call(entity_cell& cell, quick_call& call, bool has_timers);
+  /// Without the lock.
+  void start_unrecorded(entity_cell& cell, key_message& message, time_point start, bool is_timed);
+  void run_quick_call(entity_cell& cell, quick_call& call);
+  /// Returns false if it has ended the call.
+  [[nodiscard]] bool count_timed_call(entity_cell& cell, quick_call& call, any_value& response,
+                                      time_point start, bool is_timed);
   void end_quick_call(entity_cell& cell, quick_call& call, any_value&& response, time_point start);
   [[nodiscard]] key_fate run_next_message(entity_cell& cell);
   [[nodiscard]] owned_message take_message(entity_cell& cell);
 
   [[nodiscard]] key_fate end_quick_send(entity_cell& cell, ended_send send);
   [[nodiscard]] bool suspends(const void* content) const;
-  [[nodiscard]] key_fate run_message(entity_cell& cell, owned_message message, bool has_timers);
+  [[nodiscard]] key_fate run_message(entity_cell& cell, owned_message message);
   [[nodiscard]] bool may_skip_clock(const key_message& message, bool is_suspending);
   [[nodiscard]] key_fate run_timed_message(entity_cell& cell, owned_message message,
                                            bool is_suspending);
@@ -95,8 +123,12 @@ class alignas(2 * cache_line_bytes) lane {
                                   bool is_timed, std::vector<tracing::span> spans);
   [[nodiscard]] key_fate hand_over_send(entity_cell& cell, ended_send send, time_point start,
                                         std::vector<tracing::span> spans);
-  void run_call(entity_cell& cell, key_request& call, time_point start, bool is_timed,
-                bool has_timers);
+  void run_call(entity_cell& cell, key_request& call, time_point start, bool is_timed);
+  /// Returns false if the call needs a `turn`. After true the entity is locked, and `run_borrowed_call` must follow.
+  [[nodiscard]] bool try_borrow_for(entity_cell& cell, const key_request& call, time_point start);
+  [[nodiscard]] key_fate run_borrowed_call(entity_cell& cell, key_request& call, time_point start);
+  [[nodiscard]] key_fate fail_borrowed_call(key_request& call, const caf::error& reason,
+                                            bool keeps_key);
   void end_call(key_request& call, attempt_outcome&& outcome, time_point start, bool is_timed);
 
   void run_turn(const std::shared_ptr<key_request>& request, time_point start, bool is_suspending);
@@ -105,6 +137,9 @@ class alignas(2 * cache_line_bytes) lane {
   }
   void start_screened(lane_turn& begun, const std::shared_ptr<key_request>& request,
                       time_point now);
+  void go_on(lane_turn& resumed, quick_call* answered);
+  /// Handles the current exception.
+  void crash(lane_turn& resumed);
   [[nodiscard]] time_point begin_step();
   /// Follows code of the program. Without `is_timed`, `start` may be up to a tick too early.
   void settle(lane_turn& turn_that_ran, time_point start, bool is_timed, bool is_later_work);
@@ -136,12 +171,15 @@ class alignas(2 * cache_line_bytes) lane {
   const std::shared_ptr<worker_activity> activity_;
   const duration send_time_ = keys_.parts().runners->send_time();
   const suspension_test suspends_;  // null if no handler does
+  const std::span<const interceptors::request_check* const> checks_;
   const bool start_suspends_ = keys_.setup().worker().start_suspends;
   const bool saves_ = keys_.setup().saves();
   const bool runs_in_place_ = !saves_ && !options_.is_blocking;
   // An idle time needs the clock.
   const bool has_quick_sends_ =
       options_.max_open == SIZE_MAX && keys_.setup().options.idle_time <= duration{0};
+  const bool may_have_residents_ =
+      has_quick_sends_ && runs_in_place_ && keys_.setup().takes_sends_in_bulk();
   turn_pool turns_{keys_.setup().runners, setup_, keys_.scheduler()};
   in_place_run in_place_{keys_, turns_, *setup_};
   routing::call_spans spans_{options_.spans, keys_.parts().chain.get()};
@@ -159,10 +197,10 @@ class alignas(2 * cache_line_bytes) lane {
   bool samples_ = false;
   bool defers_records_ =
       false;  // Its loop is hot, it has no `save`, and nothing needs to see each message.
-  bool skips_sends_ = false;   // likewise, with `has_quick_sends_`
-  bool runs_series_ = false;   // likewise, without `save`
-  bool checks_sends_ = false;  // A plain send may suspend, or need a span.
-  bool is_sample_ = false;     // The present message is timed by chance.
+  bool skips_sends_ = false;     // likewise, with `has_quick_sends_`
+  bool runs_residents_ = false;  // likewise, with `may_have_residents_`
+  bool checks_sends_ = false;    // A plain send may suspend, need a span, or fail a check.
+  bool is_sample_ = false;       // The present message is timed by chance.
 };
 
 }  // namespace troupe::detail

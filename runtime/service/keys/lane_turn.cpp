@@ -70,13 +70,24 @@ inline void lane_turn::add_posted(posted&& function, lock& hold) {
   scheduler_->add(*this);
 }
 
-void lane_turn::post_response(quick_call& call) {
-  std::shared_ptr<turn> last;
-  lock hold(lock_);
+void lane_turn::post_response(quick_call& call, loop* free_loop) {
+  lane* const next = free_loop != nullptr ? free_loop->lane_for_next_step(*scheduler_) : nullptr;
+  lock_.lock();
   ++answered_calls_;
+  if (next == nullptr || is_running_ || is_listed_ || is_shut_ || answered_calls_ != sent_calls_) {
+    lock hold(lock_, std::adopt_lock);
+    return post_response_later(call, hold);
+  }
+  is_running_ = true;
+  lock_.unlock();
+  free_loop->go_on_with(*next, call);
+}
+
+[[gnu::hot, gnu::noinline]] void lane_turn::post_response_later(quick_call& call, lock& hold) {
   if (is_shut_) [[unlikely]] {
-    if (!is_running_ && !is_listed_ && answered_calls_ == sent_calls_) last.swap(self_);
-    return;
+    const bool is_needed = is_running_ || is_listed_ || answered_calls_ != sent_calls_;
+    const std::shared_ptr<turn> last = is_needed ? nullptr : std::move(self_);
+    return hold.unlock();
   }
   const auto take = [](void* answered) {
     auto& own = *static_cast<quick_call*>(answered);
@@ -85,12 +96,11 @@ void lane_turn::post_response(quick_call& call) {
   add_posted({take, {std::shared_ptr<void>(), &call}}, hold);
 }
 
-void lane_turn::add_call(const std::shared_ptr<quick_call>& call) {
-  call->index = static_cast<std::uint32_t>(calls_.size());
-  calls_.push_back(call);
+void lane_turn::add_call(std::unique_ptr<quick_call> call) {
   ++sent_calls_;
   ++unreviewed_calls_;
   if (!has_unrecorded()) unrecorded_since_.store(call->sent, std::memory_order_relaxed);
+  calls_.push(*call.release());
 }
 
 inline void lane_turn::note_recorded() noexcept {
@@ -98,26 +108,31 @@ inline void lane_turn::note_recorded() noexcept {
     unrecorded_since_.store(time_point::max(), std::memory_order_relaxed);
 }
 
-// The frame of the call may still refer to it.
+// The frame of the call lets go of it before any code of the program runs.
 [[gnu::hot]] void lane_turn::take_response(quick_call& call) {
-  const std::shared_ptr<quick_call> ended = std::move(calls_[call.index]);
-  if (call.index + 1 < calls_.size())
-    (calls_[call.index] = std::move(calls_.back()))->index = call.index;
-  calls_.pop_back();
-  const any_result& response = call.wait.response.value();
-  if (call.waiter) [[unlikely]] {
-    scope_.cancel_timer(call.timer);
-    scope_.awaited_calls->fetch_sub(1, std::memory_order_relaxed);
-    call.waiter->end_key_call(response ? error() : response.error());
-  } else {
+  const std::unique_ptr<quick_call> ended(&call);
+  calls_.remove(call);
+  if (call.wait.owns_response && !call.waiter) [[likely]] {
     --unreviewed_calls_;
     note_recorded();
-    if (!response && is_open) [[unlikely]] {
-      ++request_of_session(this)->open_key_calls;
-      request->end_key_call(response.error());
-    }
+  } else {
+    count_response(call);
   }
   suspension::state::resume(&call.wait);
+}
+
+[[gnu::noinline]] void lane_turn::count_response(const quick_call& call) {
+  const any_result& response = call.wait.response.value();
+  if (call.waiter) {
+    scope_.cancel_timer(call.timer);
+    scope_.awaited_calls->fetch_sub(1, std::memory_order_relaxed);
+    return call.waiter->end_key_call(response ? error() : response.error());
+  }
+  --unreviewed_calls_;
+  note_recorded();
+  if (response || !is_open) return;
+  ++request_of_session(this)->open_key_calls;
+  request->end_key_call(response.error());
 }
 
 time_point lane_turn::unrecorded_since() {
@@ -136,37 +151,38 @@ void lane_turn::post_review(std::shared_ptr<lane_turn> slow) {
 void lane_turn::review() {
   if (!is_open) return;
   make_record();
-  for (const std::shared_ptr<quick_call>& call : calls_) {
+  for (quick_call* call = calls_.first(); call != nullptr; call = call->next_of_caller) {
     if (call->waiter) continue;
     --unreviewed_calls_;
     ++request->open_key_calls;
     request_of(*request).has_awaited_key.store(true, std::memory_order_relaxed);
     scope_.awaited_calls->fetch_add(1, std::memory_order_relaxed);
-    watch_call(call, 4 * max_unrecorded_time);
+    watch_call(*call, 4 * max_unrecorded_time);
   }
   note_recorded();
 }
 
 // The other turns of a cycle may get their records later, so it looks again. The deadline is for a handler that holds its
 // thread: any other call has a record that ends it.
-void lane_turn::watch_call(const std::shared_ptr<quick_call>& call, duration pause) {
+void lane_turn::watch_call(quick_call& call, duration pause) {
   constexpr duration max_pause = std::chrono::seconds(2);
-  const time_point end = call->deadline + watchdog::held_grace;
+  const time_point end = call.deadline + watchdog::held_grace;
   const time_point now = scope_.now();
-  if (call->waiter) {
+  if (call.waiter) {
     const error problem = now >= end
                               ? error{errc::deadline_exceeded, "no answer before the deadline"}
-                              : cycle_through_running(*call);
+                              : cycle_through_running(call);
     if (problem) {
-      if (task_frame* const waiting = std::exchange(call->wait.frame, nullptr))
-        waiting->interrupt(problem);
-      return;
+      task_frame* const waiting = std::exchange(call.wait.frame, nullptr);
+      if (waiting == nullptr) return;
+      call.wait_of_frame->reset();
+      return waiting->interrupt(problem);
     }
   }
-  call->cell->keys().requests().review(*call, request);
-  call->timer = scope_.start_timer(
+  call.cell->keys().requests().review(call, request);
+  call.timer = scope_.start_timer(
       {.due = pause > max_pause ? end : std::min(now + pause, end),
-       .call = [this, call, pause](call_context& /*context*/) { watch_call(call, 8 * pause); }});
+       .call = [this, &call, pause](call_context& /*context*/) { watch_call(call, 8 * pause); }});
 }
 
 std::uint64_t lane_turn::own_scope::start_timer(timer_order order) {
@@ -214,7 +230,10 @@ lane_turn::lane_turn(const key_runner_setup& runners, std::shared_ptr<const lane
   entry_.owner = this;
 }
 
-lane_turn::~lane_turn() { scheduler_->turns().remove(entry_); }
+lane_turn::~lane_turn() {
+  scheduler_->turns().remove(entry_);
+  while (calls_.first() != nullptr) std::default_delete<quick_call>()(&calls_.pop());
+}
 
 [[gnu::noinline]] lane_turn& lane_turn::make(const key_runner_setup& runners,
                                              std::shared_ptr<const lane_setup> setup,
@@ -241,19 +260,22 @@ void lane_turn::start(const std::shared_ptr<key_request>& taken) {
 }
 
 void lane_turn::start_unrecorded(entity_cell& cell, key_message& message, lane_slot& slot,
-                                 time_point start, bool is_timed) {
+                                 time_point start, time_point deadline_of_send, bool is_timed) {
   unrecorded_ = {.message = &message, .slot = &slot, .start = start, .is_timed = is_timed};
   unrecorded_since_.store(start, std::memory_order_relaxed);
   slot.suspended.fetch_add(1, std::memory_order_relaxed);
   const bool is_call = message.kind == message_kind::quick_call;
   if (is_call) {
-    const auto& call = static_cast<const quick_call&>(message);
+    auto& call = static_cast<quick_call&>(message);
+    call.request =
+        small_value::lasting(std::move(call.request));  // The handler may outlast the call.
     context().reuse_for(call.ids, call.deadline, call.attributes, call.origin);
   } else {
-    context().reuse_for(message.ids, start + cell.send_time(), nullptr,
+    context().reuse_for(message.ids, deadline_of_send, nullptr,
                         {.source = call_origin::kind::send});
   }
   call_.ids = message.ids;
+  must_fetch_timers = true;
   const running_code running(*this, &cell);
   begin_unrecorded(cell, content_of(message), is_call);
 }
@@ -272,7 +294,7 @@ void lane_turn::start_unrecorded(entity_cell& cell, key_message& message, lane_s
 }
 
 // A context that the program has kept needs the name of the entity.
-bool lane_turn::finish_unrecorded(any_result& returned) {
+[[gnu::hot, gnu::flatten]] bool lane_turn::finish_unrecorded(any_result& returned) {
   if (!returned || is_erased || !sends.empty() || !is_unshared() ||
       !runner->count_unrecorded(context(), unrecorded_.start, unrecorded_.is_timed)) [[unlikely]]
     return false;
@@ -287,19 +309,31 @@ bool lane_turn::finish_unrecorded(any_result& returned) {
   runner->leave_key(*cell(), timers);
   if (!is_call) return true;
   auto& call = static_cast<quick_call&>(message);
-  call.wait.owns_response = true;
-  call.respond(std::move(returned));
+  call.succeed(*std::move(returned), hot_loop_of_thread.own);
   return true;
+}
+
+[[gnu::cold, gnu::noinline]] void lane_turn::run_marked(const std::function<void()>& code) const {
+  const marked_scope marked(setup_->screen.get(), mark);
+  code();
+}
+
+template <class Code>
+void lane_turn::run_code(const Code& code) {
+  const running_code running(*this, is_open ? cell() : nullptr);
+  const output_scope holding(output());
+  if (mark.fingerprint == 0) [[likely]]
+    return code();
+  run_marked(std::cref(code));
 }
 
 void lane_turn::run_next() {
   const posted function = std::move(taken_[next_++]);
-  const running_code running(*this, is_open ? cell() : nullptr);
-  const output_scope holding(output());
-  if (mark.fingerprint == 0) [[likely]]
-    return function.call(function.argument.get());
-  const marked_scope marked(setup_->screen.get(), mark);
-  function.call(function.argument.get());
+  run_code([&] { function.call(function.argument.get()); });
+}
+
+void lane_turn::run_response(quick_call& answered) {
+  run_code([&] { take_response(answered); });
 }
 
 void lane_turn::respond(any_result&& returned) {
@@ -311,7 +345,7 @@ void lane_turn::respond(any_result&& returned) {
   }
 }
 
-void lane_turn::crash(caf::error reason) {
+[[gnu::noinline]] void lane_turn::crash(caf::error reason) {
   make_record();
   if (unanswered_ && !outcome_) outcome_.emplace(std::move(reason));
   end(false);
@@ -319,9 +353,20 @@ void lane_turn::crash(caf::error reason) {
 
 void lane_turn::release() { borrower != nullptr ? borrower->release_key(*this) : turn::release(); }
 
+void lane_turn::fetch_timers() {
+  entity_cell& own = borrower != nullptr ? borrower->running_cell() : *cell();
+  own.lock.lock_quietly();
+  if (own.has_timers() && own.holder == request.get()) timers.swap(own.extras->timers);
+  own.lock.unlock();
+}
+
 void lane_turn::on_end() {
+  must_fetch_timers = false;
   unrecorded_since_.store(time_point::max(), std::memory_order_relaxed);
-  if (!sleeps_) return;
+  if (sleeps_) end_sleeps();
+}
+
+[[gnu::noinline]] void lane_turn::end_sleeps() {
   sleeps_->clear();
   sleeps_.reset();
   scheduler_->turns().set_due(entry_, time_point::max());
@@ -357,11 +402,12 @@ bool lane_turn::claim() {
     return false;  // `shut` has it.
   is_running_ = true;
   if (is_shut_) [[unlikely]]
-    next_ = taken_.size();
+    next_ = taken_count_;
   if (is_shut_ || has_next()) [[unlikely]]
     return true;
   taken_.clear();
   taken_.swap(added_);
+  taken_count_ = taken_.size();
   next_ = 0;
   return true;
 }
@@ -387,16 +433,19 @@ bool lane_turn::is_unshared() const noexcept {
 }
 
 [[gnu::hot]] bool lane_turn::leave(const lane_setup* reused_by) {
-  lock hold(lock_);
-  if (is_shut_ || has_next() || !added_.empty()) [[unlikely]]
-    return leave_otherwise(hold);
-  if (is_open) {
+  lock_.lock();
+  const bool has_work = is_shut_ || has_next() || !added_.empty();
+  if (is_open && !has_work) {
     is_running_ = false;
+    lock_.unlock();
     return false;
   }
-  if (reused_by != setup_.get() || unanswered_ || !calls_.empty() || !is_unshared()) [[unlikely]]
+  if (has_work || reused_by != setup_.get() || unanswered_ || calls_.first() != nullptr ||
+      !is_unshared()) [[unlikely]] {
+    lock hold(lock_, std::adopt_lock);
     return leave_otherwise(hold);
-  hold.unlock();
+  }
+  lock_.unlock();
   reset();
   context().set_open_request_key(0);
   mark.fingerprint = 0;
@@ -438,10 +487,10 @@ void lane_turn::abandon() {
         false);
   }
   end(false);
-  for (const std::shared_ptr<quick_call>& call : calls_) {
+  for (quick_call* call = calls_.first(); call != nullptr; call = call->next_of_caller) {
     if (call->waiter && std::exchange(call->timer, 0) != 0) --*scope_.awaited_calls;
   }
-  next_ = 0;
+  next_ = taken_count_ = 0;
   taken_.clear();
   added_.clear();  // Nobody adds to a turn that is shut.
 }

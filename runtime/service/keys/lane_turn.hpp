@@ -13,7 +13,9 @@
 #include "runtime/service/calls/own_attempt.hpp"
 #include "runtime/service/keys/key_scheduler.hpp"
 #include "runtime/service/keys/lane_setup.hpp"
+#include "runtime/service/keys/linked_list.hpp"
 #include "runtime/service/keys/mailbox.hpp"
+#include "runtime/service/keys/quick_call.hpp"
 #include "runtime/service/keys/turn.hpp"
 #include "runtime/service/worker/timer_table.hpp"
 
@@ -21,7 +23,6 @@ namespace troupe::detail {
 
 class in_place_run;
 class lane;
-struct quick_call;
 
 /// A turn that a lane has begun, and the scope of its handler. What is posted to that scope makes the turn ready, and any
 /// loop of its class goes on with it. A lane uses it again unless the program has kept its context.
@@ -52,7 +53,8 @@ class lane_turn final : public turn {
   /// Its class has lost its last worker. The turn ends as soon as it does not run, and takes no more functions.
   void shut();
   static void post_timers(std::shared_ptr<lane_turn> sleeper);
-  void post_response(quick_call& call);
+  /// See `quick_call::respond`.
+  void post_response(quick_call& call, loop* free_loop);
   /// Since when it or one of its calls has been open without a record, or `time_point::max()`.
   [[nodiscard]] time_point unrecorded_since();
   /// All of those get a record.
@@ -62,15 +64,17 @@ class lane_turn final : public turn {
   void start(const std::shared_ptr<key_request>& taken);
   /// See `begin_unrecorded`. It takes over the message, and counts in `lane_slot::suspended`.
   void start_unrecorded(entity_cell& cell, key_message& message, lane_slot& slot, time_point start,
-                        bool is_timed);
+                        time_point deadline_of_send, bool is_timed);
   void make_record() override;
   /// Follows the sending of the call.
-  void add_call(const std::shared_ptr<quick_call>& call);
+  void add_call(std::unique_ptr<quick_call> call);
   [[nodiscard]] bool has_unrecorded() const noexcept {
     return unrecorded_since_.load(std::memory_order_relaxed) != time_point::max();
   }
-  [[nodiscard]] bool has_next() const noexcept { return next_ < taken_.size(); }
+  [[nodiscard]] bool has_next() const noexcept { return next_ < taken_count_; }
   void run_next();
+  /// See `loop::go_on_with`.
+  void run_response(quick_call& answered);
   /// May precede `start`.
   void take_over(const std::shared_ptr<key_request>& taken) { unanswered_ = taken; }
   /// It ends, and responds with this in place of its handler.
@@ -92,9 +96,10 @@ class lane_turn final : public turn {
   [[nodiscard]] bool is_unshared() const noexcept;
   using turn::reset;
 
-  fatal_mark mark;                   // of its request
-  lane* runner = nullptr;            // that has it running
-  in_place_run* borrower = nullptr;  // gets `release`, if the turn is only the context of that
+  fatal_mark mark;         // of its request
+  lane* runner = nullptr;  // that has it running
+  in_place_run* borrower =
+      nullptr;  // gets `release` and `fetch_timers`, if the turn is only the context of that
 
  private:
   class own_scope final : public task_scope {
@@ -134,12 +139,20 @@ class lane_turn final : public turn {
   [[nodiscard]] bool finish_unrecorded(any_result& returned) override;
   /// Releases the lock.
   void add_posted(posted&& function, lock& hold);
+  template <class Code>
+  void run_code(const Code& code);
+  void run_marked(const std::function<void()>& code) const;
   void take_response(quick_call& call);
+  /// For one that was reviewed, or has failed.
+  void count_response(const quick_call& call);
+  void post_response_later(quick_call& call, lock& hold);
   void review();
-  void watch_call(const std::shared_ptr<quick_call>& call, duration pause);
+  void watch_call(quick_call& call, duration pause);
   void note_recorded() noexcept;
   void release() override;
+  void fetch_timers() override;
   void run_timers();
+  void end_sleeps();
   void publish_next_timer();
   [[nodiscard]] bool leave_otherwise(lock& hold);
   void abandon();
@@ -151,11 +164,13 @@ class lane_turn final : public turn {
   std::shared_ptr<key_request> unanswered_;
   std::optional<attempt_outcome> outcome_;
   std::vector<posted> taken_;
+  std::size_t taken_count_ = 0;
   std::size_t next_ = 0;                 // in `taken_`
   std::unique_ptr<timer_table> sleeps_;  // null until it needs one
   registered_turn entry_;
   unrecorded_request unrecorded_;
-  std::vector<std::shared_ptr<quick_call>> calls_;  // until it has taken their responses
+  // It owns them until it has taken their responses.
+  linked_list<quick_call, &quick_call::next_of_caller, &quick_call::previous_of_caller> calls_;
   std::uint32_t unreviewed_calls_ = 0;
   std::uint32_t sent_calls_ = 0;
   std::atomic<time_point> unrecorded_since_ = time_point::max();

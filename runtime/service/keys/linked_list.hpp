@@ -20,6 +20,11 @@ class linked_list {
     (last_ == nullptr ? first_ : last_->*Next) = &node;
     last_ = &node;
   }
+  void push_front(Node& node) noexcept {
+    node.*Next = first_;
+    (first_ == nullptr ? last_ : first_->*Previous) = &node;
+    first_ = &node;
+  }
   /// For an empty list, and a node that was in none.
   void push_only(Node& node) noexcept { first_ = last_ = &node; }
   void insert_after(Node& earlier, Node& node) noexcept {

@@ -122,6 +122,7 @@ class local_keys final : public client_home,
     return !setup().cluster || cell.is_stored() || gate_.admits(cell);
   }
   [[nodiscard]] std::size_t thread() const noexcept { return pool_thread_index(system_); }
+  [[nodiscard]] std::size_t threads() const noexcept { return threads_; }
   [[nodiscard]] time_point now() const { return host->now(); }
 
   [[nodiscard]] const dependencies& parts() const noexcept { return deps_; }

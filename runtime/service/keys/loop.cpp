@@ -20,6 +20,8 @@ constexpr duration time_of_run = std::chrono::microseconds(200);
 constexpr std::size_t max_children = 256;
 constexpr std::uint64_t steps_between_shared = 8;
 constexpr std::size_t items_in_refill = 32;
+constexpr std::size_t min_resident_row = 8;
+constexpr std::size_t max_resident_row = 64;
 constexpr std::uint32_t min_messages_of_hot_period = 8;
 
 // Quicker handlers gain less from another thread than their messages lose on the way there, unless their entities keep to
@@ -43,7 +45,7 @@ void loop::dedicate(lane& only) {
 }
 
 [[gnu::noinline]] bool loop::add_child(entity_cell& cell) noexcept {
-  const std::scoped_lock hold(child_lock_);
+  const optional_lock hold(child_lock_, !is_alone_);
   has_tree_ = children_.size() < max_children;
   if (has_tree_) children_.push_back(&cell);
   child_count_.store(children_.size(), std::memory_order_relaxed);
@@ -51,7 +53,7 @@ void loop::dedicate(lane& only) {
 }
 
 [[gnu::noinline]] entity_cell* loop::pop_child() {
-  const std::scoped_lock hold(child_lock_);
+  const optional_lock hold(child_lock_, !is_alone_);
   if (children_.empty()) return nullptr;
   entity_cell* const child = children_.back();
   children_.pop_back();
@@ -66,7 +68,7 @@ inline ready_item loop::pop_own() {
   return is_alone_ ? ring_.pop_alone() : ring_.pop();
 }
 
-ready_item loop::next() {
+inline ready_item loop::next() {
   const std::uint64_t step = steps_.load(std::memory_order_relaxed) + 1;
   steps_.store(step, std::memory_order_relaxed);
   if (step % steps_between_shared != 0) [[likely]] {
@@ -92,7 +94,7 @@ void loop::keep_or_return(ready_item item) {
   if (!runs_hot_ || !ring_.push(item)) key_scheduler::put_back(item);
 }
 
-inline ready_item loop::run_item(ready_item item) {
+inline void loop::run_item(ready_item item) {
   lane* own = only_lane_;
   if (own == nullptr) {
     key_scheduler& its_class = key_scheduler::of(item);
@@ -100,12 +102,45 @@ inline ready_item loop::run_item(ready_item item) {
     if (own == nullptr) [[unlikely]]
       own = enter(item, its_class);
     if (own == nullptr) [[unlikely]]
-      return {};
+      return;
   }
-  if (!item.is_turn()) [[likely]]
-    return own->run(item.key());
-  own->resume(item.turn());
-  return {};
+  item.is_turn() ? own->resume(item.turn()) : own->run(item.key());
+}
+
+inline void loop::take_responses() {
+  while (answered_ != nullptr) next_lane_->resume(*std::exchange(answered_, nullptr));
+}
+
+// While other work waits, each message that the residents have gets about one turn.
+inline void loop::run_residents() {
+  residents& own = *residents_;
+  std::size_t left = has_other_work() ? std::clamp(own.size(), min_resident_row, max_resident_row)
+                                      : 2 * max_resident_row;
+  residents::entry* next = own.next();
+  while (next != nullptr) {
+    lane& runner = *next->home->runner;
+    if (!runner.run_resident_alone(*next)) [[likely]] {
+      next = runner.run_resident_sends(*next, left);
+    } else {
+      --left;
+      if (answered_ != nullptr) own.pause();
+      take_responses();
+      next = own.next();
+    }
+    if (left == 0 || budget_ <= 0) [[unlikely]]
+      return own.pause();
+  }
+}
+
+lane* loop::lane_for_next_step(key_scheduler& its_class) const noexcept {
+  if (answered_ != nullptr || its_class.near() != this) return nullptr;
+  return only_lane_ != nullptr ? only_lane_
+                               : its_class.slot(index_).entered.load(std::memory_order_relaxed);
+}
+
+std::size_t loop::load() const noexcept {
+  const residents* const own = shown_residents_.load(std::memory_order_acquire);
+  return backlog() + (own != nullptr ? std::min(own->size(), residents::capacity) : 0);
 }
 
 [[gnu::noinline]] lane* loop::enter(ready_item item, key_scheduler& its_class) {
@@ -127,21 +162,27 @@ inline ready_item loop::run_item(ready_item item) {
   budget_ = budget - cost_of_message;
   begin_run();
   if (runs_hot_) hot_loop_of_thread = {.group = group_, .own = this};
-  ready_item item = next();
-  while (item) {
-    if (const ready_item taken = run_item(item)) {
-      item = taken;
-    } else if (budget_ <= 0) {
-      break;
-    } else {
-      item = next();
-    }
-  }
+  bool has_work = true;
+  do {
+    const ready_item item = next();
+    if (item) run_item(item);
+    has_work = static_cast<bool>(item);
+    if (!runs_hot_) continue;
+    take_responses();
+    if (residents_->has_changes()) [[unlikely]]
+      residents_->evict_changed(now_);
+    if (residents_->is_full()) [[unlikely]]
+      residents_->evict_all(now_);
+    if (residents_->size() == 0) continue;
+    has_work = true;
+    run_residents();
+  } while (has_work && budget_ > 0);
+  if (runs_hot_) residents_->evict_all(now_);
   hot_loop_of_thread = {};
   if (!runs_hot_) leave_lanes();
   budget = budget_;
   ++runs_;
-  return item || !group_->try_sleep(*this);
+  return has_work || !group_->try_sleep(*this);
 }
 
 [[gnu::noinline]] void loop::begin_run() {
@@ -152,6 +193,10 @@ inline ready_item loop::run_item(ready_item item) {
   if (has_new_tick || was_hot != runs_hot_) {
     is_first_period_ = !was_hot;
     begin_period();
+  }
+  if (runs_hot_ && !residents_) {
+    residents_ = std::make_unique<residents>(!is_alone_);
+    shown_residents_.store(residents_.get(), std::memory_order_release);
   }
   for (const entered_lane& each : entered_) each.own->refresh();
 }
@@ -189,7 +234,9 @@ void loop::balance() {
 }
 
 [[gnu::noinline]] void loop::share() {
-  if (runs_hot_ && !is_alone_ && backlog() > 0) group_->share(*this);
+  if (!runs_hot_ || is_alone_) return;
+  residents_->evict_all(now_);
+  if (backlog() > 0) group_->share(*this);
 }
 
 [[gnu::noinline]] void loop::record(duration time_of_step, duration spent) {

@@ -2,6 +2,8 @@
 
 #include <troupe/ids.hpp>
 #include <troupe/interface.hpp>
+#include <troupe/log.hpp>
+#include <troupe/spare_memory.hpp>
 #include <troupe/support/thread_stripe.hpp>
 
 #include <atomic>
@@ -12,6 +14,7 @@
 
 #include "runtime/service/keys/lane_timing.hpp"
 #include "runtime/service/keys/ready_ring.hpp"
+#include "runtime/service/keys/residents.hpp"
 #include "runtime/service/worker/worker_lane.hpp"
 #include "runtime/shared/spin_lock.hpp"
 
@@ -22,6 +25,7 @@ class lane;
 class local_keys;
 class loop;
 class loop_group;
+struct quick_call;
 
 /// The hot loop that this thread runs, if there is one.
 struct hot_loop {
@@ -29,13 +33,19 @@ struct hot_loop {
   loop* own = nullptr;
 };
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
-inline constinit thread_local hot_loop hot_loop_of_thread;
+[[gnu::tls_model("local-dynamic")]] inline constinit thread_local hot_loop hot_loop_of_thread;
+
+// Troupe's libraries are static, so these are in the same module, and a function finds all of them with one lookup.
+// NOLINTBEGIN(cppcoreguidelines-avoid-non-const-global-variables, readability-redundant-declaration): it adds the model
+[[gnu::tls_model("local-dynamic")]] extern constinit thread_local running_call* call_of_thread;
+[[gnu::tls_model("local-dynamic")]] extern constinit thread_local spare_blocks blocks_of_thread;
+// NOLINTEND(cppcoreguidelines-avoid-non-const-global-variables, readability-redundant-declaration): it adds the model
 
 /// Runs the ready entities and turns of all classes of its group, one at a time. docs/design/entities.md describes it.
 ///
 /// A *cold* loop takes each item from the queue of its class, and reads the clock for each message. After a burst it is *hot*:
-/// what its handlers make ready goes to its own ring, and the watchdog's ticks tell it the time. If it stands still for a
-/// tick, the watchdog returns its items to their classes.
+/// what its handlers make ready goes to its own ring, its busiest entities become `residents`, and the watchdog's ticks tell it
+/// the time. If it stands still for a tick, the watchdog returns its items and residents to their classes.
 ///
 /// One thread at a time runs it. Only that thread calls its functions, unless they say otherwise.
 // NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): what threads write has its own cache line
@@ -68,9 +78,29 @@ class alignas(2 * cache_line_bytes) loop : public interface {
   }
   void note_busy_receiver() noexcept { ++busy_receivers_; }
 
+  /// Null unless `send_to` may take the place of the mailbox.
+  [[nodiscard]] residence* find_resident(const cell_mutex& cell) const noexcept {
+    return residents_->find_open(cell);
+  }
+  /// After false, the message must go to the mailbox. The watchdog may rescue a resident once a tick has gone unnoticed for a
+  /// period, so a message that has come after the tick must not stay behind.
+  [[nodiscard]] bool send_to(residence& home, key_message& message) noexcept {
+    busy_receivers_ += home.messages > 0 ? 1 : 0;
+    residents_->push(home, message);
+    std::atomic_signal_fence(std::memory_order_seq_cst);
+    return !has_ticked() || !residents_->withdraw_last();
+  }
+
   // For lanes.
-  /// Removes the item that is to run next, if there is one.
-  [[nodiscard]] ready_item next();
+  /// Only while it is hot.
+  [[nodiscard]] residents& own_residents() const noexcept { return *residents_; }
+  /// Null unless this lane could go on with a turn of the class as the next step.
+  [[nodiscard]] lane* lane_for_next_step(key_scheduler& its_class) const noexcept;
+  /// The turn that has sent the call is running from now on, and takes the response as that step.
+  void go_on_with(lane& runner, quick_call& answered) noexcept {
+    next_lane_ = &runner;
+    answered_ = &answered;
+  }
   /// The latest time that it knows. While it is hot, that may be a tick ago.
   [[nodiscard]] time_point now() const noexcept { return now_; }
   void set_now(time_point time) noexcept { now_ = time; }
@@ -120,11 +150,16 @@ class alignas(2 * cache_line_bytes) loop : public interface {
   void begin_period();
   void leave_lanes();
   void balance();
+  /// Removes the item that is to run next, if there is one.
+  [[nodiscard]] ready_item next();
   [[nodiscard]] ready_item next_with_shared();
   [[nodiscard]] ready_item pop_own();
   [[nodiscard]] entity_cell* pop_child();
-  /// Returns the next item if the lane has taken that already.
-  [[nodiscard]] ready_item run_item(ready_item item);
+  void run_item(ready_item item);
+  void run_residents();
+  void take_responses();
+  /// Its ready items, and the messages of its residents. For any thread.
+  [[nodiscard]] std::size_t load() const noexcept;
   /// Returns null if the class has no lane here. It then has the item again.
   [[nodiscard]] lane* enter(ready_item item, key_scheduler& its_class);
   void keep_or_return(ready_item item);
@@ -136,7 +171,10 @@ class alignas(2 * cache_line_bytes) loop : public interface {
   const bool is_alone_;
   const std::atomic<bool>* const has_offers_;
   lane* only_lane_ = nullptr;
-  std::vector<entered_lane> entered_;  // those that it has run in this period
+  std::vector<entered_lane> entered_;     // those that it has run in this period
+  std::unique_ptr<residents> residents_;  // null until it has been hot
+  quick_call* answered_ = nullptr;
+  lane* next_lane_ = nullptr;
   time_point now_;
   time_point tick_;  // the latest that it has seen
   int budget_ = 0;
@@ -151,6 +189,7 @@ class alignas(2 * cache_line_bytes) loop : public interface {
   // It writes these, and others read them.
   std::atomic<std::uint64_t> steps_ = 0;
   std::atomic<std::uint64_t> runs_ = 0;  // It is odd during `run`.
+  std::atomic<residents*> shown_residents_ = nullptr;
   std::atomic<std::size_t> child_count_ = 0;
   spin_lock child_lock_;  // No other lock is taken under it.
   std::vector<entity_cell*> children_;
@@ -160,8 +199,9 @@ class alignas(2 * cache_line_bytes) loop : public interface {
   std::atomic<bool> is_hot_ = false;
   std::atomic<bool> is_awake_ = false;  // It will look at all queues before it sleeps.
   std::atomic<bool> has_inbox_ = false;
-  bool is_ticked_ = false;   // It is hot, or has not yet noticed that it is cold.
-  bool is_counted_ = false;  // as work for which a stop of the node waits
+  bool is_being_rescued_ = false;  // It admits no new resident meanwhile, since it stays cold.
+  bool is_ticked_ = false;         // It is hot, or has not yet noticed that it is cold.
+  bool is_counted_ = false;        // as work for which a stop of the node waits
   std::uint64_t steps_at_tick_ = 0;
   std::vector<ready_item> inbox_;  // from siblings
 

@@ -153,7 +153,7 @@ bool loop_group::try_sleep(loop& own) {
 
 // The ticks begin under the lock, so that no hot loop is without them.
 void loop_group::set_hot(loop& cold) {
-  if (cold.is_hot_.load(std::memory_order_relaxed)) return;
+  if (cold.is_hot_.load(std::memory_order_relaxed) || cold.is_being_rescued_) return;
   cold.tick_time_.store(std::chrono::steady_clock::now(), std::memory_order_relaxed);
   cold.is_hot_.store(true, std::memory_order_relaxed);
   // The next tick may come at once.
@@ -195,7 +195,16 @@ bool loop_group::tick(time_point now) {
     if (!each || !each->is_ticked_) continue;
     const std::uint64_t steps = each->steps_.load(std::memory_order_relaxed);
     if (std::exchange(each->steps_at_tick_, steps) == steps) {
-      cool(*each, held);
+      const std::shared_ptr<loop> still = each;
+      open_work_->add();
+      still->is_being_rescued_ = true;
+      cool(*still, held);
+      residents* const stuck = still->shown_residents_.load(std::memory_order_acquire);
+      if (stuck != nullptr && width() > 1) stuck->rescue(now);
+      open_work_->remove();
+      held.lock();
+      still->is_being_rescued_ = false;
+      held.unlock();
     } else {
       each->tick_time_.store(now, std::memory_order_relaxed);
     }
@@ -224,8 +233,7 @@ void loop_group::spread(loop& own) {
   const auto load_of = [](const std::shared_ptr<loop>& other) -> std::size_t {
     if (is_idle(other.get())) return 0;
     // A loop that runs has one item that is in no queue.
-    return other && other->is_hot_.load(std::memory_order_relaxed) ? other->backlog() + 1
-                                                                   : SIZE_MAX;
+    return other && other->is_hot_.load(std::memory_order_relaxed) ? other->load() + 1 : SIZE_MAX;
   };
   const waking_idle_threads elsewhere;  // Otherwise this thread would run the sibling too.
   lock held(lock_);

@@ -12,6 +12,7 @@ namespace troupe::detail {
 
 enum class message_kind : std::uint8_t {
   send,
+  sends,       // see `send_run`
   notice,      // a send that begins no key
   quick_call,  // It waits like a send.
   start,       // It only runs the start hook, and its content is the `actor_start`.
@@ -41,10 +42,9 @@ struct alignas(std::max_align_t) key_message {
   const value_operations* operations = nullptr;  // of the content; null for a call
   message_kind kind;
   bool is_waiting = false;  // see `mailbox::push`
-  bool is_plain = false;    // It is a send with ids and without attributes, and holds its content.
-  std::uint8_t offset_in_burst = 0;  // see `burst_memory`
-  // Only for prefetching: where a later message of its mailbox was put, in units of the alignment from this one.
-  std::int32_t distance_to_later = 0;
+  // It may run on a resident: it is a quick call, or a send with ids and without attributes that holds its content.
+  bool is_plain = false;
+  std::uint8_t count = 1;       // of its contents
   std::uint32_t kilobytes = 0;  // of a large send, which is never plain; see `held_bytes`
 };
 
@@ -102,12 +102,26 @@ class mailbox {
   void push_only(key_message& message) noexcept { messages_.push_only(message); }
   void push_waiting_send(key_message& message) noexcept {
     message.is_waiting = true;
+    ++waiting_;
     messages_.push(message);
-    if (++waiting_ <= prefetch_distance) return;
-    key_message* earlier = &message;
-    for (std::size_t step = 0; step < prefetch_distance; ++step) earlier = earlier->previous;
-    earlier->distance_to_later =
-        static_cast<std::int32_t>((address_of(message) - address_of(*earlier)) / unit);
+  }
+  /// For a message that is no call, and has been here or was on its way. It is a waiting one from now on.
+  void push_front(key_message& message) noexcept {
+    message.is_waiting = true;
+    waiting_ += message.count;
+    kilobytes_ += message.kilobytes;
+    messages_.push_front(message);
+  }
+  /// The last message is a waiting `send_run`, and has got another content.
+  void extend_last() noexcept {
+    ++last()->count;
+    ++waiting_;
+  }
+  /// For the first content of the first message, which that no longer counts.
+  void split_first(key_message& part) noexcept {
+    part.is_waiting = first()->is_waiting;
+    if (first()->count == 0) messages_.remove(*first());
+    messages_.push_front(part);
   }
   /// The call takes the place of the message.
   void replace(key_message& message, mailbox_call& call) {
@@ -123,14 +137,7 @@ class mailbox {
     messages_.remove(moved);
     messages_.insert_after(earlier, moved);
   }
-  void move_last_to_front() noexcept {
-    key_message& moved = *last();
-    key_message& overtaken = *first();
-    if (&moved == &overtaken) return;
-    move_last_behind(overtaken);
-    messages_.remove(overtaken);
-    messages_.insert_after(moved, overtaken);
-  }
+  /// For any but a `send_run`.
   void remove(key_message& message) {
     messages_.remove(message);
     if (!message.is_waiting) return;
@@ -142,25 +149,12 @@ class mailbox {
   /// The same for the first message, if that is no call and not large.
   [[nodiscard]] key_message& pop_send() noexcept {
     key_message& message = messages_.pop();
-    if (!message.is_waiting) return message;
-    --waiting_;
-    if (message.distance_to_later != 0) {  // A long mailbox has left the cache.
-      const std::intptr_t address = address_of(message) + message.distance_to_later * unit;
-      // NOLINTNEXTLINE(performance-no-int-to-ptr): that message may be gone, and is not read
-      const auto* const later = reinterpret_cast<const char*>(address);
-      for (std::size_t offset = 0; offset <= 128; offset += 64) __builtin_prefetch(later + offset);
-    }
+    if (message.is_waiting) waiting_ -= message.count;
     __builtin_prefetch(messages_.first());
     return message;
   }
 
  private:
-  static constexpr std::size_t prefetch_distance = 3;
-  static constexpr std::intptr_t unit = alignof(key_message);
-
-  [[nodiscard]] static std::intptr_t address_of(const key_message& message) noexcept {
-    return reinterpret_cast<std::intptr_t>(&message);
-  }
   void add_call(mailbox_call& call);
   void remove_call(mailbox_call& call);
 

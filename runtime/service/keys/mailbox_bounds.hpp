@@ -61,6 +61,15 @@ class mailbox_bounds {
     box.push_waiting_send(message);
     messages_.add(thread, 1);
   }
+  void push_front(mailbox& box, key_message& message, std::size_t thread) noexcept {
+    box.push_front(message);
+    messages_.add(thread, message.count);
+    if (message.kilobytes != 0) kilobytes_.fetch_add(message.kilobytes, std::memory_order_relaxed);
+  }
+  void extend_last(mailbox& box, std::size_t thread) noexcept {
+    box.extend_last();
+    messages_.add(thread, 1);
+  }
   void remove(mailbox& box, key_message& message, std::size_t thread) {
     box.remove(message);
     if (!message.is_waiting) return;
@@ -69,7 +78,9 @@ class mailbox_bounds {
   }
 
   /// For a waiting message that `mailbox::pop_send` has removed.
-  void count_popped_send(std::size_t thread) noexcept { messages_.add(thread, -1); }
+  void count_popped_send(const key_message& message, std::size_t thread) noexcept {
+    messages_.add(thread, -message.count);
+  }
 
   /// Needs no lock.
   [[nodiscard]] std::size_t waiting() const noexcept {

@@ -3,7 +3,6 @@
 #include <new>
 
 #include "messages/large_message.hpp"
-#include "runtime/service/keys/burst_memory.hpp"
 #include "runtime/service/keys/key_request.hpp"
 #include "runtime/service/keys/quick_call.hpp"
 
@@ -15,7 +14,8 @@ namespace troupe::detail {
 inline constexpr value_operations shared_content{
     .bytes = sizeof(any_value),
     .move = operations_of<any_value>.move,
-    .destroy = operations_of<any_value>.destroy,
+    .move_back = operations_of<any_value>.move_back,
+    .destructor = operations_of<any_value>.destructor,
     .share = [](void* from) { return std::move(*static_cast<any_value*>(from)); },
     .size = [](const void* value) { return marked_size(*static_cast<const any_value*>(value)); }};
 
@@ -25,7 +25,7 @@ inline constexpr value_operations shared_content{
   return static_cast<key_request&>(message);
 }
 
-/// The request that a handler gets.
+/// The request that a handler gets. A `send_run` has several.
 [[nodiscard]] inline const void* content_of(key_message& message) noexcept {
   if (message.is_call()) return call_of(message).request.get();
   if (message.kind == message_kind::quick_call)
@@ -38,7 +38,6 @@ inline constexpr value_operations shared_content{
 inline void delete_plain_message(key_message& message) noexcept {
   const value_operations& operations = *message.operations;
   operations.destroy(storage_of(message));
-  if (message.offset_in_burst != 0) return burst_memory::release(&message, message.offset_in_burst);
   blocks_of_thread.put(&message, sizeof(key_message) + operations.bytes);
 }
 
@@ -52,21 +51,23 @@ struct message_deleter {
 };
 using owned_message = std::unique_ptr<key_message, message_deleter>;
 
-/// Moves from `content`. Without `memory` in the place, it takes its own.
+[[nodiscard]] inline std::uint32_t kilobytes_of(const void* content,
+                                                const value_operations& operations) {
+  if (operations.size == nullptr) return 0;
+  return static_cast<std::uint32_t>(
+      std::min<std::size_t>(operations.size(content) / 1024, 1U << 28U));
+}
+
+/// Moves from `content`.
 [[nodiscard]] inline owned_message make_message(message_kind kind, const log_context& ids,
                                                 const shared_attributes& attributes, void* content,
-                                                const value_operations& operations,
-                                                burst_memory::place place = {}) {
-  if (place.memory == nullptr)
-    place.memory = blocks_of_thread.take(sizeof(key_message) + operations.bytes);
-  auto* const message = ::new (place.memory) key_message(kind, ids, attributes);
-  message->offset_in_burst = place.offset;
+                                                const value_operations& operations) {
+  void* const memory = blocks_of_thread.take(sizeof(key_message) + operations.bytes);
+  auto* const message = ::new (memory) key_message(kind, ids, attributes);
   message->operations = &operations;
   operations.move(content, storage_of(*message));
-  if (operations.size != nullptr) {
-    const std::size_t bytes = operations.size(storage_of(*message));
-    message->kilobytes = static_cast<std::uint32_t>(std::min<std::size_t>(bytes / 1024, 1U << 28U));
-  }
+  if (operations.size != nullptr)
+    message->kilobytes = kilobytes_of(storage_of(*message), operations);
   return owned_message(message);
 }
 

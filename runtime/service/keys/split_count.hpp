@@ -32,7 +32,7 @@ class split_count {
       return void(total_.fetch_add(change, std::memory_order_relaxed));
     std::atomic<std::int64_t>& own = parts_[thread].value;
     const std::int64_t changed = own.load(std::memory_order_relaxed) + change;
-    if (changed <= -step_ || changed >= step_) [[unlikely]]
+    if (change > 0 ? changed >= step_ : changed <= -step_) [[unlikely]]
       return fold(own, changed);
     own.store(changed, std::memory_order_relaxed);
   }

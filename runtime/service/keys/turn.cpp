@@ -84,7 +84,8 @@ std::optional<any_result> turn::begin(std::shared_ptr<key_request>&& taken) {
   if (has_waited_past_stop(*taken))
     return caused_by(failure_cause::ended_actor, {errc::unavailable, "the actor has ended"});
   if (auto first = key_request::progress::not_begun;
-      !saves_ && !taken->handler.compare_exchange_strong(first, key_request::progress::begun))
+      saves_ ? !taken->took_key
+             : !taken->handler.compare_exchange_strong(first, key_request::progress::begun))
     return error{errc::unavailable, "the request has begun or ended before"};
   job_ = taken.get();
   request = std::move(taken);
@@ -326,7 +327,10 @@ std::shared_ptr<late_response> turn::open_reply() {
 // A coroutine always ends by itself. A handler that keeps its `reply` may not.
 void turn::suspend() {
   const auto on_task_end = [](void* own, task_frame&) { static_cast<turn*>(own)->finish_task(); };
-  if (frame && frame->start(context(), {on_task_end, this})) return finish_task();
+  if (frame &&
+      (job_ == nullptr ? frame->start_within(context(), *call_of_thread, {on_task_end, this})
+                       : frame->start(context(), {on_task_end, this})))
+    return finish_task();
   note_suspension();
   awaits_reply_ = !frame;
   if (!saves_ && frame) return;
@@ -350,11 +354,14 @@ void turn::note_suspension() {
   expiry_ = scope->start_timer({.due = context().deadline(), .call = expire});
 }
 
-void turn::finish_task() {
-  const std::shared_ptr<turn> alive = keep_alive();
+[[gnu::hot, gnu::noinline, gnu::flatten]] void turn::finish_task() {
   any_result returned = take_result(*frame, has_reader_);
   frame.reset();
-  if (job_ == nullptr && finish_unrecorded(returned)) return;
+  if (job_ != nullptr || !finish_unrecorded(returned)) finish_with_record(std::move(returned));
+}
+
+[[gnu::noinline]] void turn::finish_with_record(any_result&& returned) {
+  const std::shared_ptr<turn> alive = keep_alive();
   make_record();
   if (returned && !has_reader_) returned = job_->request;
   finish(*job_, std::move(returned));
@@ -529,11 +536,15 @@ void turn::detach() {
 }
 
 void turn::reset() noexcept {
-  request.reset();
-  job_ = nullptr;
   key = nullptr;
   is_over = is_erased = is_released = may_release = false;
   awaits_reply_ = has_suspended_ = commits_start_ = is_opened_ = false;
+  if (job_ != nullptr || !sends.empty()) forget_record();
+}
+
+[[gnu::noinline]] void turn::forget_record() noexcept {
+  request.reset();
+  job_ = nullptr;
   sends.clear();
   identity_.reset();
 }

@@ -88,8 +88,10 @@ class turn : public running_session,
   [[nodiscard]] std::optional<remembered_request> take_identity(const any_result& returned);
   void remember(const key_request& job, const any_result& returned);
   void suspend();
+  void forget_record() noexcept;
   void end_at_deadline();
   void finish_task();
+  void finish_with_record(any_result&& returned);
   void finish(const key_request& job, any_result&& outcome);
   void stash();
   void close(bool keeps_state);

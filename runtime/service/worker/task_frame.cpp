@@ -113,7 +113,7 @@ bool task_frame::start(const call_context& inherited, continuation on_end) {
   on_end_ = on_end;
   if (max_time && (steps == nullptr || is_shielded)) derive_context();
   if (steps == nullptr) {
-    call_ = inherited.as_running();
+    std::construct_at(&call_, inherited.as_running());
     run();
     return handle.done();
   }
@@ -125,16 +125,8 @@ bool task_frame::start(const call_context& inherited, continuation on_end) {
   }
 }
 
-[[gnu::flatten]] bool task_frame::start_under(task_frame& parent) {
-  const auto resume_parent = [](void* owner, task_frame&) {
-    static_cast<task_frame*>(owner)->resume();
-  };
-  return start(parent.context(), {resume_parent, &parent});
-}
-
-inline void task_frame::run() {
-  const call_scope in_call(call_);
-  handle.resume();
+[[gnu::flatten]] void task_frame::resume_parent(void* parent, task_frame& /*ended*/) {
+  static_cast<task_frame*>(parent)->resume();
 }
 
 void task_frame::resume() {
@@ -156,7 +148,7 @@ void task_frame::interrupt(error reason) {
   on_end_.call(on_end_.owner, *this);
 }
 
-void suspension::state::resume(void* wait) {
+[[gnu::flatten]] void suspension::state::resume(void* wait) {
   if (task_frame* const caller = std::exchange(static_cast<state*>(wait)->frame, nullptr))
     caller->resume();
 }
@@ -168,13 +160,16 @@ void awaited_sleep::begin(task_frame& frame) {
 }
 
 void awaited_call::begin(task_frame& frame) {
-  state_ = plan_.client->send_awaited(plan_, frame);
-  if (state_) return;
+  plan_.client->send_awaited(plan_, frame, state_);
+  if (!state_) send(frame);
+}
+
+[[gnu::noinline]] void awaited_call::send(task_frame& frame) {
   state_ = make_transient<state>(frame);
   const call_context& context = frame.context();
   const awaiting_key awaiting(context.key().get());
-  outgoing_request request =
-      nested_request(std::move(plan_.request), context, plan_.attributes, true);
+  outgoing_request request = nested_request(small_value::lasting(std::move(plan_.request)), context,
+                                            plan_.attributes, true);
   if (frame.max_time) {
     request.sent = context.now();
     request.deadline = std::min(request.deadline, deadline_after(request.sent, *frame.max_time));

@@ -19,13 +19,13 @@ class task_scope : public worker_scope {
   [[nodiscard]] virtual service_host& host() const = 0;
   [[nodiscard]] task_scope* as_task_scope() noexcept final { return this; }
 
-  bool has_failed_task = false;    // The exception that is on its way has ended a coroutine.
-  bool has_local_keys = false;     // Its service has entities that stay on this node.
-  std::uint8_t awaited_sends = 0;  // see `post_task`
-  lane_turn* own_turn = nullptr;   // if it is the scope of one
+  bool has_failed_task = false;   // The exception that is on its way has ended a coroutine.
+  bool has_local_keys = false;    // Its service has entities that stay on this node.
+  lane_turn* own_turn = nullptr;  // if it is the scope of one
   std::shared_ptr<const own_service> self;
   // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
-  static inline constinit thread_local task_scope* of_thread = nullptr;  // whose handler it runs
+  [[gnu::tls_model("local-dynamic")]] static inline constinit thread_local task_scope* of_thread =
+      nullptr;  // whose handler it runs
 };
 
 /// Null if no node has made the context, as in the process of an isolated worker.

@@ -74,9 +74,10 @@ void key_context::add_timer(const std::string& timer_name, duration delay,
   if (!request)
     throw std::invalid_argument(
         "the request of a timer must have the type of the service's requests");
-  if (!session_->timers.contains(timer_name) && session_->timers.size() >= session_->max_timers)
+  detail::key_timers& timers = session_->all_timers();
+  if (timers.size() >= session_->max_timers && !timers.contains(timer_name))
     throw std::length_error("the key has as many timers as keyed_options::max_timers allows");
-  session_->timers[timer_name] = {
+  timers[timer_name] = {
       .due = session_->scope->now() + delay,
       .request = session_->encode != nullptr ? session_->encode(request) : std::string(),
       .message = session_->encode != nullptr ? nullptr : request,

@@ -131,7 +131,7 @@ struct two_feeds : node_module {
   explicit two_feeds(const module_context& node)
       : log(node.parts.log),
         of_program(open_span_feed(node.parts)),
-        of_tracing(detail::open_feed_with_failure_texts(node.parts, {})) {}
+        of_tracing(detail::open_collector_feed(node.parts, {})) {}
 
   logger log;
   std::unique_ptr<span_feed> of_program;

@@ -1,6 +1,6 @@
 troupe_test(service_test SOURCES service_test.cpp service_failures_test.cpp group_test.cpp module_test.cpp caf_test.cpp service_worker_actor_test.cpp
   service_node_test.cpp guarantees_test.cpp call_threads_test.cpp isolation_test.cpp worker_care_test.cpp process_streams_test.cpp container_test.cpp
-  key_lanes_test.cpp hot_keys_test.cpp quick_calls_test.cpp move_only_callbacks_test.cpp
+  key_lanes_test.cpp hot_keys_test.cpp quick_calls_test.cpp residents_test.cpp move_only_callbacks_test.cpp
   LIBRARIES troupe_runtime)
 troupe_executable(isolated_shop SOURCES isolated_shop.cpp LIBRARIES troupe_runtime)
 add_dependencies(service_test isolated_shop)

@@ -40,12 +40,15 @@ struct runner {
     std::function<error(long steps_left, call_context&)> action = {};
   };
   struct read {};
-  using requests = one_of<step, read>;
+  struct read_unsaved {};
+  using requests = one_of<step, read, read_unsaved>;
 
   long count = 0;
+  long unsaved = 0;
 
   result<long> operator()(const step& message, call_context& context) {
     ++count;
+    ++unsaved;
     if (message.steps_left > 0)
       this_actor<runner>(context).send(step{message.steps_left - 1, message.action});
     if (error problem = message.action ? message.action(message.steps_left, context) : error())
@@ -53,6 +56,7 @@ struct runner {
     return count;
   }
   long operator()(read /*request*/) const { return count; }
+  long operator()(read_unsaved /*request*/) const { return unsaved; }
   [[nodiscard]] counted save() const
     requires Saves
   {
@@ -259,6 +263,29 @@ TEST_F(hot_keys, undo_failed_sends_with_save) {
   EXPECT_EQ(run<true>(fail_each_1000th), steps - steps / 1000);
   node_.stop();
   EXPECT_EQ(metric("troupe_lost_messages_total"), steps / 1000);
+}
+
+TEST_F(hot_keys, undo_failed_and_late_calls_with_save) {
+  using worker = runner<true>;
+  service_options options;
+  options.breaker.enabled = false;
+  const auto key = node_.add_keyed<worker>("keys", {.service = options}).for_key("a");
+  const auto hold = [](long, call_context&) { return hold_thread(300ms), error(); };
+  const auto refuse = [](long, call_context&) { return error{errc::bad_input, "refused"}; };
+  const auto call_all = [&](const int& /*start*/) -> task<long> {
+    for (long count = 1; count <= steps; ++count) {
+      EXPECT_EQ(count_in(co_await key.call(worker::step{})), count);
+      if (count % 1000 != 0) continue;
+      EXPECT_EQ((co_await key.call(worker::step{0, refuse})).error().code, errc::bad_input);
+    }
+    EXPECT_EQ(count_in(co_await key.call(worker::read_unsaved{})), steps + (steps / 1000));
+    const result<long> late = co_await key.call(worker::step{0, hold}).within(100ms);
+    EXPECT_EQ(late.error().code, errc::deadline_exceeded);
+    co_return co_await key.call(worker::read{});
+  };
+  const auto callers = node_.add_keyed<std::remove_const_t<decltype(call_all)>>(
+      "callers", {}, [&](const std::string&) { return call_all; });
+  EXPECT_EQ(count_in(callers.for_key("a").call(0, 1min)), steps);
 }
 
 TEST_F(hot_keys, start_empty_after_an_erase_with_save) {

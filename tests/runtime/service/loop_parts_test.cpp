@@ -10,12 +10,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <string>
 #include <thread>
 #include <vector>
 
-#include "runtime/service/keys/burst_memory.hpp"
 #include "runtime/service/keys/ready_keys.hpp"
 #include "runtime/service/keys/ready_ring.hpp"
+#include "runtime/service/keys/send_run.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -88,27 +89,38 @@ TEST(spare_blocks, of_each_size_hold_their_bytes_whichever_thread_has_freed_them
   }
 }
 
-TEST(burst_memory, serves_only_a_receiver_with_a_burst_and_outlasts_its_thread) {
-  const std::array<int, 2> receivers = {};
-  std::vector<burst_memory::place> places;
-  std::jthread([&] {
-    EXPECT_EQ(bursts_of_thread.take(receivers.data(), 7, 112).memory, nullptr);
-    bursts_of_thread.note_burst(receivers.data(), 7);
-    EXPECT_EQ(bursts_of_thread.take(&receivers[1], 7, 112).memory, nullptr);
-    for (int number = 0; number < 200; ++number) {
-      const burst_memory::place taken = bursts_of_thread.take(receivers.data(), 7, 112);
-      if (taken.memory == nullptr) return;
-      std::memset(taken.memory, number, 112);
-      places.push_back(taken);
-    }
-  }).join();
-#if !__has_feature(address_sanitizer)
-  EXPECT_EQ(places.size(), 200U);
-#endif
-  for (std::size_t number = 0; number < places.size(); ++number) {
-    EXPECT_EQ(static_cast<const unsigned char*>(places[number].memory)[111], number);
-    burst_memory::release(places[number].memory, places[number].offset);
+TEST(a_run_of_sends, gives_its_contents_in_their_order_and_counts_each_as_waiting) {
+  const value_operations& operations = operations_of<std::string>;
+  send_run& run = send_run::make({}, operations, 4);
+  mailbox box;
+  for (std::size_t index = 0; index < 3; ++index) {
+    std::string text(40, static_cast<char>('a' + index));
+    operations.move(&text, run.place(index));
+    index == 0 ? box.push_waiting_send(run) : box.extend_last();
   }
+  run.release();
+  EXPECT_EQ(box.waiting(), 3U);
+  const owned_message first = run.take_first();
+  box.split_first(*first);
+  EXPECT_EQ(&box.pop_send(), first.get());
+  EXPECT_EQ(*static_cast<const std::string*>(content_of(*first)), std::string(40, 'a'));
+  EXPECT_EQ(box.waiting(), 2U);
+  EXPECT_EQ(&box.pop_send(), &run);
+  EXPECT_EQ(box.waiting(), 0U);
+  for (const char letter : {'b', 'c'}) {
+    EXPECT_EQ(*static_cast<const std::string*>(run.first_content()), std::string(40, letter));
+    run.destroy_first();
+  }
+  EXPECT_EQ(run.count, 0);
+  run.release();
+}
+
+TEST(a_small_value, is_copied_when_it_must_last_and_another_value_is_shared) {
+  small_value room = {};
+  const any_value lasting = small_value::lasting(room.emplace<long>(7));
+  std::ignore = room.emplace<long>(8);
+  EXPECT_EQ(*static_cast<const long*>(lasting.get()), 7);
+  EXPECT_EQ(small_value::lasting(lasting), lasting);
 }
 
 }  // namespace

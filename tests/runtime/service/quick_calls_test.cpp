@@ -115,6 +115,30 @@ TEST_F(quick_calls, end_at_their_deadline_while_they_wait_in_a_mailbox) {
   EXPECT_EQ(*callee_.call(std::string(), 10s), warm_calls) << "The late call has not run.";
 }
 
+/// Its request and its response need no allocation.
+struct slow_echo {
+  task<long> operator()(const long& value, call_context& context) const {
+    if (value < 0) co_await context.sleep(300ms);
+    if (value < 0) *late_value = value;
+    co_return value;
+  }
+  std::atomic<long>* late_value = nullptr;
+};
+
+TEST_F(quick_calls, leave_a_small_request_to_a_handler_that_outlasts_their_caller) {
+  std::atomic<long> late_value = 0;
+  const auto echoes = host_.add_keyed<slow_echo>(
+      "echoes", {}, [&](const std::string&) { return slow_echo{&late_value}; });
+  const actor_ref<slow_echo> echo = echoes.for_key("only");
+  ASSERT_TRUE(when_hot([&](call_context&) -> task<int> {
+    for (long value = 0; value < warm_calls; ++value) EXPECT_EQ(*co_await echo.call(value), value);
+    std::ignore = co_await when_first(echo.call(-5L), echoes.for_key("other").call(1L));
+    co_return co_await warm_up(callee_);
+  }));
+  ASSERT_TRUE(echo.call(1L, 10s));
+  EXPECT_TRUE(late_value == -5 || late_value == 0) << late_value;
+}
+
 TEST_F(quick_calls, are_found_in_a_cycle) {
   const player::later back = [&](call_context&) { return caller_.call(1); };
   const result<int> outcome = when_hot([&](call_context&) { return callee_.call(back); });

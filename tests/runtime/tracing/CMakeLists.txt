@@ -1,4 +1,4 @@
-troupe_test(tracing_test SOURCES simulated_spans_test.cpp trace_files_test.cpp root_cause_test.cpp span_feed_test.cpp
+troupe_test(tracing_test SOURCES simulated_spans_test.cpp trace_files_test.cpp root_cause_test.cpp span_feed_test.cpp brief_calls_test.cpp
   LIBRARIES troupe_tracing_files troupe_simulation troupe_cluster troupe_protobuf LABELS chaos TIMEOUT 600)
 
 troupe_executable(tracing_test_shop SOURCES shop.cpp

@@ -9,6 +9,7 @@
 #include "actors/modules/tracing/export_queue.hpp"
 #include "actors/modules/tracing/tail_sampler.hpp"
 #include "actors/modules/tracing/trace_store.hpp"
+#include "actors/modules/tracing/waiting_brief_calls.hpp"
 #include "runtime/telemetry/tracer.hpp"
 #include "tests/actors/modules/tracing/span_maker.hpp"
 
@@ -116,6 +117,23 @@ TEST_F(tail_sampling, early_spans_are_kept_if_their_trace_ends_badly_or_slowly) 
   add(2, {{.end_ms = 1001}});
   add(3, {{.code = errc::crashed}});
   EXPECT_EQ(decide().kept.size(), 4U);
+}
+
+TEST_F(tail_sampling, brief_calls_wait_for_the_verdict_within_their_time_and_memory) {
+  const auto call_of = [](std::uint64_t trace, duration time) {
+    return brief_call{.trace = numbered_trace(trace), .time = time};
+  };
+  waiting_brief_calls waiting;
+  EXPECT_TRUE(waiting.add({call_of(1, 1s)}, sampler).empty());
+  EXPECT_TRUE(waiting.add({call_of(1, 2s), call_of(2, 2s)}, sampler).empty());
+  waiting.expire(2s, 1U << 20U);
+  add(1, {{.code = errc::crashed}});
+  EXPECT_EQ(decide().kept.size(), 1U);
+  EXPECT_EQ(waiting.add({call_of(1, 3s)}, sampler).size(), 2U);
+  EXPECT_EQ(waiting.spans_without_room(), 0U);
+  waiting.expire(2s, 0);
+  EXPECT_EQ(waiting.spans_without_room(), 2U);
+  EXPECT_EQ(waiting.bytes(), 0U);
 }
 
 TEST_F(tail_sampling, slow_is_also_what_is_unusual_for_the_operation) {
