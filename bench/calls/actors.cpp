@@ -15,6 +15,7 @@
 
 #include "bench/calls/counting.hpp"
 #include "bench/peers/services.hpp"
+#include "bench/savina/troupe_concurrency.hpp"
 
 namespace troupe::bench::peers::services {
 namespace {
@@ -173,6 +174,61 @@ struct awaiting_key {
   count_calls([&](int calls) { await_calls(callers, calls); }, count);
 }
 
+/// Gets one send for each hop of a token.
+struct sink {
+  void operator()(const token& message) const {
+    if (message.hops_left == 0) message.running->count_down();
+  }
+};
+
+/// Sends as many messages as its token has hops, in one handler.
+struct burst_sender {
+  actor_ref<sink> target;
+
+  void operator()(const token& first) const {
+    for (int left = first.hops_left; left >= 0; --left) {
+      if (const error problem = target.send(token{left, first.running})) fail(problem.text);
+    }
+  }
+};
+
+struct waiting_sender {
+  actor_ref<sink> target;
+
+  task<success> operator()(const token& first) const {
+    for (int left = first.hops_left; left >= 0; --left) {
+      const result<success> sent = co_await target.send_when_ready(token{left, first.running});
+      if (!sent) fail(sent.error().text);
+    }
+    co_return success{};
+  }
+};
+
+template <class Sender>
+std::vector<actor_ref<Sender>> senders_with_sinks(node& host) {
+  const auto sinks = host.add_spawned<sink>("sinks");
+  const auto senders = host.add_spawned<Sender>("senders");
+  std::vector<actor_ref<Sender>> all(client_count);
+  std::ranges::generate(all, [&] { return senders.spawn(sinks.spawn()); });
+  return all;
+}
+
+[[noreturn]] void count_outside_sends(node& host, int count) {
+  const auto sinks = host.add_spawned<sink>("sinks");
+  std::vector<actor_ref<sink>> all(client_count);
+  std::ranges::generate(all, [&] { return sinks.spawn(); });
+  const auto send_all = [&](int sends) {
+    std::latch running(client_count);
+    for (int left = sends - 1; left >= 0; --left) {
+      for (const actor_ref<sink>& target : all) {
+        if (const error problem = target.send(token{left, &running})) fail(problem.text);
+      }
+    }
+    running.wait();
+  };
+  count_calls(send_all, count);
+}
+
 /// Ends at its first message, and passes the token on to a new actor.
 struct mayfly {
   const keyed_service<mayfly>* all = nullptr;
@@ -189,6 +245,17 @@ void pass_to_new_actors(const keyed_service<mayfly>& all, int hops) {
   std::vector<actor_ref<mayfly>> first(client_count);
   std::ranges::generate(first, [&] { return all.spawn(&all); });
   pass_tokens(first, hops);
+}
+
+// Savina's program has another number of series than there are clients.
+[[noreturn]] void count_terms(node& host, int count) {
+  savina::keys::arena programs(host);
+  const auto run = [&](int terms) {
+    savina::keys::logistic_map(
+        programs, static_cast<savina::number>(terms * client_count) / savina::series_count);
+    std::ignore = programs.wait();
+  };
+  count_calls(run, count);
 }
 
 struct name_list {
@@ -275,6 +342,10 @@ void run(std::string_view name, int count) {
                 count);
   if (name == "send_by_name") count_sends(rings_of_names<named_relay<false>>(host), count);
   if (name == "send_with_save") count_sends(rings_of_names<named_relay<true>>(host), count);
+  if (name == "send_in_burst") count_sends(senders_with_sinks<burst_sender>(host), count);
+  if (name == "send_when_ready") count_sends(senders_with_sinks<waiting_sender>(host), count);
+  if (name == "send_from_outside") count_outside_sends(host, count);
+  if (name == "logistic_term") count_terms(host, count);
   if (name == "key_to_key") count_calls_between_keys(host, count);
   if (name == "local_key") count_key_calls(host, 1000, 0, count);
   if (name == "large_key") count_key_calls(host, 10, 10'000, count);

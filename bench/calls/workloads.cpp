@@ -181,6 +181,45 @@ struct member_relay {
   count_calls(pass_tokens, count);
 }
 
+/// An entity with `save` that awaits one call after another to a counter of its own.
+struct member_caller {
+  service<count_message, count_message> counter;
+  count_message calls = {};
+
+  task<count_message> operator()(const count_message& count) {
+    for (std::int64_t number = 0; number < count.value(); ++number) {
+      const result<count_message> response = co_await counter.call(count).within(request_timeout);
+      if (!response) fail(response.error().text);
+      calls.set_value(calls.value() + 1);
+      if (response->value() != calls.value()) fail("a key has the wrong count");
+    }
+    co_return calls;
+  }
+  [[nodiscard]] count_message save() const { return calls; }
+  void restore(const count_message& saved) { calls = saved; }
+};
+
+[[noreturn]] void count_calls_on_member(const options& settings, int count) {
+  cluster_node host(settings);
+  const auto counters = host.add_keyed<key_counter>("counters");
+  const auto callers = host.add_keyed<member_caller>(
+      "callers", {}, [&](const std::string& key) { return member_caller{counters.for_key(key)}; });
+  const auto call_all = [&](int calls) {
+    count_message request;
+    request.set_value(calls);
+    std::latch running(client_count);
+    for (int index = 0; index < client_count; ++index) {
+      callers.for_key(std::to_string(index))
+          .call(request, std::chrono::minutes(1), [&](const result<count_message>& response) {
+            if (!response) fail(response.error().text);
+            running.count_down();
+          });
+    }
+    running.wait();
+  };
+  count_calls(call_all, count);
+}
+
 // Both nodes are in this process, and linked by TCP.
 [[noreturn]] void count_remote_calls(options settings, int count) {
   settings.cluster.listen = "127.0.0.1:0";
@@ -224,6 +263,7 @@ struct member_relay {
   settings.store.file = "store.sqlite";
   if (name == "key") count_key_calls(settings, count);
   if (name == "send_on_member") count_sends_on_member(settings, count);
+  if (name == "call_on_member") count_calls_on_member(settings, count);
   if (name == "remote") count_remote_calls(settings, count);
   if (name == "pipeline") count_items(settings, std::int64_t{count} * client_count);
   std::vector<module_definition> modules;
