@@ -21,7 +21,8 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr std::uint64_t ledger_count = 6;
-constexpr duration life_of_worker = 5s;  // So it outlasts most faults.
+constexpr std::uint64_t max_waiting_bytes = 16UZ * 1024;  // of the witnesses
+constexpr duration life_of_worker = 5s;                   // So it outlasts most faults.
 
 template <class Message>
 Message with_id(std::size_t id) {
@@ -87,9 +88,11 @@ class drawn_ledgers::ledger {
     const ledger_action step = run_->steps_.at(request.id());
     add(request.id());
     const actor_ref<witness> other = keys_of<witness>(context, "ledger-witnesses").for_key("only");
-    if (step == ledger_action::ask) {
-      const auto [first, second] = co_await when_all(other.call(Tally()), other.call(Tally()));
-      if (!first || !second) co_return first ? second.error() : first.error();
+    if (const result<success> waited = co_await wait_for(step, other); !waited) {
+      if (run_->book_.promised().keeps_sends && waited.error().code == errc::overloaded)
+        run_->book_.violate("isolation: a ledger has waited for room in vain: " +
+                            waited.error().text);
+      co_return waited.error();
     }
     other.send(with_id<Errand>(own_run));
     if (const error problem = act(step, request, own_run, context)) co_return problem;
@@ -114,6 +117,26 @@ class drawn_ledgers::ledger {
     if (run_->plan_.has_hooks && !has_started_)
       run_->book_.violate("lifetime: a ledger has a message before its start hook");
     state_.add_ids(id);
+  }
+
+  task<success> wait_for(ledger_action step, actor_ref<witness> other) const {
+    Tally large;
+    large.set_padding(std::string(max_waiting_bytes / 8, 'x'));
+    for (int left = step == ledger_action::flood ? 12 : 0; left > 0; --left) {
+      if (const result<success> sent = co_await other.send_when_ready(large); !sent)
+        co_return sent.error();
+    }
+    std::size_t count = step == ledger_action::ask ? 2 : 0;
+    if (step == ledger_action::survey)
+      count = std::exchange(run_->has_surveyed_, true) ? 20 : 5'100;
+    if (count == 0) co_return success{};
+    std::vector<task<Tally>> calls;
+    calls.reserve(count);
+    while (calls.size() < count) calls.push_back(other.call(Tally()));
+    for (const result<Tally>& response : co_await when_all(std::move(calls))) {
+      if (!response) co_return response.error();
+    }
+    co_return success{};
   }
 
   error act(ledger_action step, const Posting& request, std::size_t own_run,
@@ -150,6 +173,13 @@ class drawn_ledgers::hooked_ledger : public ledger {
     if (has_started_ || (event.reason == start_reason::created && !state_.ids().empty()))
       run_->book_.violate("lifetime: a ledger has started twice");
     co_await context.sleep(2ms);
+    if (run_->stumbles(this_key(context).name())) {
+      const std::size_t failed_run = run_->book_.begin_run(run_->book_.issue("a start hook"));
+      keys_of<witness>(context, "ledger-witnesses")
+          .for_key("only")
+          .send(with_id<Errand>(failed_run));
+      throw std::runtime_error("the start hook is fatal");
+    }
     has_started_ = true;
   }
 };
@@ -205,13 +235,19 @@ std::shared_ptr<detail::service_client> drawn_ledgers::add_ledgers(group& node,
 }
 
 void drawn_ledgers::install(group& node, cluster_handle& cluster) {
-  node.add_keyed<witness>("ledger-witnesses", {},
+  node.add_keyed<witness>("ledger-witnesses", {.max_waiting_bytes = max_waiting_bytes},
                           [this](const std::string& /*key*/) { return witness(&book_); });
   node.add_spawned<child>("ledger-children");
   nodes_[cluster.view().self] = {
       .ledgers = plan_.has_hooks ? add_ledgers<hooked_ledger>(node, cluster)
                                  : add_ledgers<ledger>(node, cluster),
       .workers = node.add_spawned<worker>("ledger-workers").as_service().client()};
+}
+
+// The reads at the end must succeed.
+bool drawn_ledgers::stumbles(const std::string& key) {
+  return now_ <= 9s && std::ranges::contains(plan_.actions, ledger_action::stumble) &&
+         stumbled_.insert(key).second;
 }
 
 bool drawn_ledgers::is_up(const std::string& node) const {

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -51,6 +52,7 @@ class drawn_ledgers {
   void after(duration delay, std::function<void()> step) {
     later_.emplace(now_ + delay, std::move(step));
   }
+  [[nodiscard]] bool stumbles(const std::string& key);
   void post();
   void start_worker(const std::string& node, const std::string& key, Posting& request);
   void call(const actor_ref<ledger>& receiver, const Posting& request);
@@ -60,6 +62,8 @@ class drawn_ledgers {
   effect_book book_;
   seeded_rng random_;
   duration now_{0};
+  bool has_surveyed_ = false;
+  std::set<std::string> stumbled_;
   std::multimap<duration, std::function<void()>> later_;
   std::map<std::string, node_start> nodes_;     // their latest starts
   std::map<std::size_t, ledger_action> steps_;  // by request

@@ -82,7 +82,10 @@ class program_generator {
     plan.service.kind = any_of({local, keyed, stored, stored});
     plan.has_hooks = random_.chance(0.5);
     if (random_.chance(0.5)) draw_commit_options(plan.service, random_);
-    for (std::size_t index = 0; index < ledger_action_names.size(); ++index) {
+    const std::size_t known = rest.seed >= first_with_large_requests
+                                  ? ledger_action_names.size()
+                                  : std::to_underlying(ledger_action::flood);
+    for (std::size_t index = 0; index < known; ++index) {
       if (random_.chance(0.7)) plan.actions.push_back(static_cast<ledger_action>(index));
     }
     return rest;

@@ -195,10 +195,14 @@ enum class ledger_action : std::uint8_t {
   crash,   // It tells, and throws.
   watch,   // a worker, which later sends its results and ends
   alarm,   // It sets a timer for a time of the wall clock.
-  retry    // The request has an idempotency key, and comes again later.
+  retry,   // The request has an idempotency key, and comes again later.
+  flood,   // It awaits more large sends than the mailbox of the witness holds, and then tells it.
+  survey,  // Like `ask`. The first has more calls than `when_all` begins at once.
+  stumble  // The first start hook of each ledger tells, and throws.
 };
-inline constexpr std::array ledger_action_names{"tell",  "spawn", "ask",   "refuse",
-                                                "crash", "watch", "alarm", "retry"};
+inline constexpr std::array ledger_action_names{"tell",  "spawn",  "ask",    "refuse",
+                                                "crash", "watch",  "alarm",  "retry",
+                                                "flood", "survey", "stumble"};
 
 /// Entities with `save` beside the other services, whose requests must take effect as a whole.
 struct ledger_plan {
