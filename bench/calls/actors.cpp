@@ -328,10 +328,8 @@ options settings_for(std::string_view name) {
   return settings;
 }
 
-void run(std::string_view name, int count) {
-  options settings = settings_for(name);
-  if (name == "send_traced" || name == "send_all_traced") count_traced_sends(settings, count);
-  node host(settings);
+/// Returns if the workload is no send.
+void run_sends(node& host, std::string_view name, int count) {
   if (name == "send") count_sends(rings_of_services(host), count);
   if (name == "send_to_key") count_sends(rings_of_keys(host), count);
   if (name == "send_between_classes") count_sends(rings_of_two_classes(host), count);
@@ -345,6 +343,13 @@ void run(std::string_view name, int count) {
   if (name == "send_in_burst") count_sends(senders_with_sinks<burst_sender>(host), count);
   if (name == "send_when_ready") count_sends(senders_with_sinks<waiting_sender>(host), count);
   if (name == "send_from_outside") count_outside_sends(host, count);
+}
+
+void run(std::string_view name, int count) {
+  options settings = settings_for(name);
+  if (name == "send_traced" || name == "send_all_traced") count_traced_sends(settings, count);
+  node host(settings);
+  run_sends(host, name, count);
   if (name == "logistic_term") count_terms(host, count);
   if (name == "key_to_key") count_calls_between_keys(host, count);
   if (name == "local_key") count_key_calls(host, 1000, 0, count);

@@ -676,9 +676,10 @@ void accept_change(local_keys& keys, const key_request& request, const keyed_res
 }
 
 // Needs the lock. A request that was refused in place has taken the object only for a retry.
-void return_unused_object(key_request& request) {
+void return_unused_object(key_request& request, const key_state* changed) {
   entity_cell& cell = *request.cell;
-  if (cell.has_bytes() && !cell.worker && !request.is_worker_taken.exchange(true))
+  if (changed == nullptr && cell.has_bytes() && !cell.worker &&
+      !request.is_worker_taken.exchange(true))
     cell.worker.swap(request.state.worker);
 }
 
@@ -716,7 +717,7 @@ bool key_requests::give_back_saved_key(key_request& request, any_result& respons
     comes_again = problem && request.is_timer && retries_timer(keys_, request, problem, now);
     if (state != nullptr) accept_change(keys_, request, *keyed, problem);
     if (request.cell->holder == &request) {
-      if (state == nullptr) return_unused_object(request);
+      return_unused_object(request, state);
       store_state(request, state, now, effects);
       release_and_advance(request, output.get(), hold, effects);
     }

@@ -160,35 +160,52 @@ inline void lane::clear(residents::entry& ended) {
     evict(home);
 }
 
+// Only a mailbox splits a run, so a content of one that may suspend goes back there.
+inline bool lane::check_content(residents::entry& next, const void* content, std::uint64_t& span,
+                                unusual_send& unusual) {
+  key_message& message = *next.message;
+  if (suspends_ != nullptr && suspends_(content)) {
+    if (message.kind == message_kind::sends) unusual = {.entry = &next};
+    return false;
+  }
+  const bool is_traced = spans_.wants(message.ids.trace);
+  if ((is_traced && !spans_.may_be_brief(message.ids.trace)) ||
+      !passes_checks(content, loop_.now() + send_time_, loop_.now())) [[unlikely]] {
+    message.is_plain = false;
+    unusual = {.entry = &next};
+    return false;
+  }
+  if (is_traced) span = spans_.begin_brief(message.ids.trace, loop_.now());
+  return true;
+}
+
 template <bool Checks>
 inline bool lane::run_content(residents::entry& next, const void* content, bool is_timed,
                               unusual_send& unusual) {
   const residence& home = *next.home;
   key_message& message = *next.message;
-  bool may_run = home.status() != residence::state::recalled;
   std::uint64_t span = 0;
-  if (Checks && may_run) {
-    if (suspends_ != nullptr && suspends_(content)) {
-      if (message.kind == message_kind::sends)
-        unusual = {.entry = &next};  // Only a mailbox splits a run.
-      return false;
-    }
-    const bool is_traced = spans_.wants(message.ids.trace);
-    may_run = (!is_traced || spans_.may_be_brief(message.ids.trace)) &&
-              passes_checks(content, loop_.now() + send_time_, loop_.now());
-    if (!may_run) message.is_plain = false;
-    if (may_run && is_traced) span = spans_.begin_brief(message.ids.trace, loop_.now());
-  }
-  if (!may_run) [[unlikely]] {
+  if (home.status() == residence::state::recalled) [[unlikely]] {
     unusual = {.entry = &next};
     return false;
   }
+  if (Checks && !check_content(next, content, span, unusual)) return false;
   const handler_turn::outcome reached = in_place_.run(home, message, content, span);
   if (reached != handler_turn::outcome::succeeded || is_timed || loop_.has_ticked()) [[unlikely]] {
     unusual = {.entry = &next, .has_run = true, .reached = reached, .span = span};
     return false;
   }
   if (span != 0) spans_.end_brief();
+  return true;
+}
+
+template <bool Checks>
+inline bool lane::run_contents(residents::entry& next, std::size_t& left, unusual_send& unusual) {
+  auto& run = static_cast<send_run&>(*next.message);
+  for (; run.count > 0; --left, run.destroy_first()) {
+    if (left == 0 || !run_content<Checks>(next, run.first_content(), false, unusual)) return false;
+  }
+  run.release();
   return true;
 }
 
@@ -202,14 +219,7 @@ inline residents::entry* lane::run_series(residents::entry* next, std::size_t& l
       if (!run_content<Checks>(*next, storage_of(message), false, unusual)) break;
       --left;
       delete_plain_message(message);
-    } else if (message.kind == message_kind::sends) {
-      auto& run = static_cast<send_run&>(message);
-      for (; run.count > 0; --left, run.destroy_first()) {
-        if (left == 0 || !run_content<Checks>(*next, run.first_content(), false, unusual))
-          return next;
-      }
-      run.release();
-    } else {
+    } else if (message.kind != message_kind::sends || !run_contents<Checks>(*next, left, unusual)) {
       break;
     }
     clear(*next);
@@ -345,9 +355,10 @@ inline void lane::run_key(entity_cell& cell) {
     if (first->kind == message_kind::sends) first = &key_turns::split_run(cell);
     if (is_quick_send<Saves>(cell, *first)) {
       fate = run_quick_send<Saves>(cell);
+    } else if (!Saves && needs_no_record(cell, *first)) {
+      fate = run_unrecorded(cell);
     } else {
-      fate =
-          !Saves && needs_no_record(cell, *first) ? run_unrecorded(cell) : run_next_message(cell);
+      fate = run_next_message(cell);
     }
     if (fate == key_fate::passed_on) return;
     first = cell.mailbox.first();
@@ -636,6 +647,13 @@ std::shared_ptr<key_request> lane::timed_record_of(entity_cell& cell, owned_mess
   return request;
 }
 
+bool lane::passes_checks(key_message& message, time_point now) const {
+  if (message.kind == message_kind::start) return true;
+  const void* const content = content_of(message);
+  const time_point deadline = message.is_call() ? call_of(message).deadline : now + send_time_;
+  return content != nullptr && passes_checks(content, deadline, now);
+}
+
 // A timer has no ids yet, and gets none once the node stops.
 bool lane::may_begin(key_message& message, time_point now) const {
   if ((message.is_call() && call_of(message).deadline <= now) ||
@@ -647,11 +665,7 @@ bool lane::may_begin(key_message& message, time_point now) const {
     if (!published || (published.address() != setup_->queue->worker && needs_messages(published)))
       return false;
   }
-  if (!checks_.empty() && message.kind != message_kind::start) {
-    const void* const content = content_of(message);
-    const time_point deadline = message.is_call() ? call_of(message).deadline : now + send_time_;
-    if (content == nullptr || !passes_checks(content, deadline, now)) return false;
-  }
+  if (!checks_.empty() && !passes_checks(message, now)) return false;
   return message.ids.request ||
          !prepare_message(*keys_.host, message.ids.request, message.ids.trace, nullptr);
 }

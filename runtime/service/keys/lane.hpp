@@ -75,7 +75,12 @@ class alignas(2 * cache_line_bytes) lane {
   template <bool Checks>
   [[nodiscard]] bool run_content(residents::entry& next, const void* content, bool is_timed,
                                  unusual_send& unusual);
-  /// `left` counts down the quick successes.
+  [[nodiscard]] bool check_content(residents::entry& next, const void* content, std::uint64_t& span,
+                                   unusual_send& unusual);
+  // `left` counts down the quick successes.
+  /// Returns whether the whole `send_run` has ended.
+  template <bool Checks>
+  [[nodiscard]] bool run_contents(residents::entry& next, std::size_t& left, unusual_send& unusual);
   template <bool Checks>
   [[nodiscard]] residents::entry* run_series(residents::entry* next, std::size_t& left,
                                              unusual_send& unusual);
@@ -117,6 +122,7 @@ class alignas(2 * cache_line_bytes) lane {
   [[nodiscard]] std::shared_ptr<key_request> timed_record_of(
       entity_cell& cell, owned_message message, time_point start,
       std::vector<tracing::span>&& spans) const;
+  [[nodiscard]] bool passes_checks(key_message& message, time_point now) const;
   [[nodiscard]] bool may_begin(key_message& message, time_point now) const;
   [[nodiscard]] bool may_suspend(time_point now) const;
   [[nodiscard]] key_fate end_send(entity_cell& cell, ended_send send, time_point start,

@@ -29,6 +29,13 @@ constexpr std::uint32_t min_messages_of_hot_period = 8;
 constexpr duration min_time_to_split = std::chrono::nanoseconds(400);
 constexpr std::uint32_t messages_for_one_busy_receiver = 32;
 
+void evict_leavers(residents& own, time_point now) {
+  if (own.has_changes()) [[unlikely]]
+    own.evict_changed(now);
+  if (own.is_full()) [[unlikely]]
+    own.evict_all(now);
+}
+
 }  // namespace
 
 loop::loop(loop_group& group, std::size_t index)
@@ -169,10 +176,7 @@ std::size_t loop::load() const noexcept {
     has_work = static_cast<bool>(item);
     if (!runs_hot_) continue;
     take_responses();
-    if (residents_->has_changes()) [[unlikely]]
-      residents_->evict_changed(now_);
-    if (residents_->is_full()) [[unlikely]]
-      residents_->evict_all(now_);
+    evict_leavers(*residents_, now_);
     if (residents_->size() == 0) continue;
     has_work = true;
     run_residents();
