@@ -90,7 +90,7 @@ const log_context* ids_for_plain_send() noexcept {
                                                const value_operations& operations,
                                                bool sender_waits) {
   const log_context* const ids = &call_of_thread->ids;
-  burst& own = bursts_of_thread.at(cell.hash);
+  burst& own = bursts_of_thread.at(&cell, cell.hash);
   const std::size_t wanted =
       own.run != nullptr && own.next == own.end ? 2 * own.run->capacity() : 8;
   const std::size_t capacity = std::min(wanted, send_run::max_capacity(operations));
@@ -122,7 +122,7 @@ bool is_same_position(const log_context& first, const log_context& second) noexc
 
 [[gnu::noinline]] bool post_after_burst(entity_cell& cell, void* sent, void* content,
                                         bool sender_waits) {
-  burst& own = bursts_of_thread.at(cell.hash);
+  burst& own = bursts_of_thread.at(&cell, cell.hash);
   end_burst(own, content, sent);
   return post_to_mailbox(cell, sent, *own.operations, sender_waits);
 }
@@ -131,7 +131,7 @@ bool is_same_position(const log_context& first, const log_context& second) noexc
     entity_cell& cell, void* sent, const value_operations& operations, bool sender_waits) {
   const log_context* const ids = ids_for_plain_send();
   if (ids == nullptr) return false;
-  burst& own = bursts_of_thread.at(cell.hash);
+  burst& own = bursts_of_thread.at(&cell, cell.hash);
   if (own.receiver != &cell) return post_to_mailbox(cell, sent, operations, sender_waits);
   std::byte* const content = own.next;
   if (content == own.end || own.operations != &operations || !is_same_position(own.run->ids, *ids))

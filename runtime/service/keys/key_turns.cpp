@@ -162,7 +162,8 @@ inline bool key_turns::append_and_unlock(entity_cell& cell, key_message& message
   if (cell.holder != nullptr) [[unlikely]]
     count_blocked_mailbox(cell);
   cell.lock.unlock();
-  if (is_burst && bursts_of_thread.at(hash).receiver != &cell) bursts_of_thread.begin(&cell, hash);
+  if (is_burst && bursts_of_thread.at(&cell, hash).receiver != &cell)
+    bursts_of_thread.begin(&cell, hash);
   return true;
 }
 

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <memory>
 #include <new>
+#include <ranges>
 #include <utility>
 
 namespace troupe::detail {
@@ -57,12 +58,12 @@ void burst::end_run() noexcept {
   static thread_local const std::unique_ptr<burst_table, void (*)(burst_table*)> thread_end(
       this, [](burst_table* own) {
         own->has_ended_ = true;
-        for (burst& each : own->bursts_) each.end_run();
+        for (burst& each : own->bursts_ | std::views::join) each.end_run();
         own->bursts_ = {};
       });
-  burst& own = at(hash);
-  own.end_run();
-  own = {.receiver = receiver, .request = {}};
+  auto& [later, earlier] = bursts_[hash % bursts_.size()];
+  earlier.end_run();
+  earlier = std::exchange(later, {.receiver = receiver, .request = {}});
 }
 
 }  // namespace troupe::detail

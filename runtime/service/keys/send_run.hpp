@@ -73,12 +73,15 @@ class burst_table {
   /// A burst begins when so many messages wait.
   static constexpr std::size_t min_waiting = 4;
 
-  /// It may be that of another receiver.
-  [[nodiscard]] burst& at(std::uint32_t hash) noexcept { return bursts_[hash % bursts_.size()]; }
+  /// It may be that of another receiver. Two of them with the same place both keep theirs.
+  [[nodiscard]] burst& at(const void* receiver, std::uint32_t hash) noexcept {
+    auto& [later, earlier] = bursts_[hash % bursts_.size()];
+    return later.receiver == receiver ? later : earlier;
+  }
   void begin(const void* receiver, std::uint32_t hash) noexcept;
 
  private:
-  std::array<burst, 128> bursts_ = {};
+  std::array<std::array<burst, 2>, 128> bursts_ = {};
   bool has_ended_ = false;  // with its thread
 };
 
