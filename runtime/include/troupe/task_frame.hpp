@@ -108,9 +108,9 @@ class task_frame : public transient {
   const call_context* context_ = nullptr;
   std::unique_ptr<const call_context> own_context_;
   continuation on_end_;
+  // Each coroutine has its own from its start, so that the spans of parallel tasks do not nest.
   union {
-    running_call
-        call_;  // Each coroutine has its own from its start, so that the spans of parallel tasks do not nest.
+    running_call call_;  // NOLINT(readability-identifier-naming): it is private
   };
 };
 
