@@ -20,6 +20,12 @@ import time
 # or is "test PROGRAM".
 # A bug in a public header would let most of the product be compiled again.
 BUGS = [
+    ("entities: a failed request lets its effects out", "runtime/service/keys/turn.cpp",
+     "output_.clear();", "output_.release();", "ledgers"),
+    ("entities: a commit lacks its watches", "runtime/cluster/keys/node_loaded_key.cpp",
+     "if (!turn.changed.output) return turn;", "if (turn.watches.empty()) return turn;", "ledgers"),
+    ("entities: a termination message does not wait for sends", "runtime/cluster/open_messages.cpp",
+     "return sends_ == 0 ? 0 : ++round_;", "return 0;", "ledgers"),
     ("store: keys outlast a failover of their database", "runtime/cluster/keys/store_requests.cpp",
      "generation = pool.run_of(connection).generation;", "generation = request.generation;", "programs"),
     ("store: a node never corrects its wall clock", "runtime/cluster/cluster_state.cpp",
@@ -286,12 +292,12 @@ def search_clusters(program, seeds, scenario):
     return None
 
 
-def search_programs(program, seeds, jobs):
+def search_programs(program, seeds, jobs, first_seed=402_000, options=("--known",)):
     """Does the same as `search` with drawn programs. Those from this seed on have faults of the store and of clocks."""
     start = time.monotonic()
     step = 50
-    for first in range(402_000, 402_000 + seeds, step):
-        process = run([program, "programs", "--seeds", str(step), "--first", str(first), "--known", "--shrink", "0",
+    for first in range(first_seed, first_seed + seeds, step):
+        process = run([program, "programs", "--seeds", str(step), "--first", str(first), *options, "--shrink", "0",
                        "--jobs", str(jobs)])
         failure = re.search(r"FAIL seed (\d+): (.*)", process.stdout)
         if failure:
@@ -315,6 +321,8 @@ def search(work, seeds, jobs, scenario):
         return search_tests(work / "build" / "release" / "bin" / scenario.split()[1])
     if scenario.startswith("cluster "):
         return search_clusters(program, seeds, scenario.split()[1])
+    if scenario == "ledgers":
+        return search_programs(program, seeds, jobs, 418_001, ())
     if scenario == "programs":
         return search_programs(program, seeds, jobs)
     if scenario:
