@@ -8,5 +8,5 @@ troupe_core_library(cluster
           keys/due_key_search.cpp keys/key_janitor.cpp keys/kept_requests.cpp keys/request_archive.cpp keys/request_lookup.cpp keys/send_history.cpp
           keys/absences.cpp keys/return_check.cpp keys/key_fetches.cpp keys/key_handovers.cpp keys/timer_rules.cpp keys/recorded_watches.cpp
           call_sequences.cpp call_invalidations.cpp call_retry_budget.cpp version_contents.cpp
-          piece_window.cpp outgoing_sends.cpp incoming_sends.cpp send_batch.cpp batch_ledger.cpp watches/watch_table.cpp watches/watched_lives.cpp watches/notice_queue.cpp watches/watch_search.cpp
+          piece_window.cpp outgoing_sends.cpp incoming_sends.cpp send_batch.cpp send_bundle.cpp batch_ledger.cpp watches/watch_table.cpp watches/watched_lives.cpp watches/notice_queue.cpp watches/watch_search.cpp
   LIBRARIES troupe_core_resilience troupe_cluster_proto troupe_xxhash)

@@ -19,27 +19,37 @@ wire::Reply batch_ledger::batch::reply() const {
 batch_ledger::batch_ledger(const cluster_section& settings)
     : max_batches_(kept_batches_per_call * settings.max_calls) {}
 
-batch_ledger::batch* batch_ledger::find_or_add(const wire::SendBatch& sent) {
-  for (const std::uint64_t id : sent.confirmed()) {
-    const auto found = batches_.find({sent.sender(), id});
+void batch_ledger::forget(const wire::SendBatch& sent) {
+  for (const std::uint64_t number : sent.confirmed()) {
+    const auto found = batches_.find({sent.sender(), number});
     if (found != batches_.end() && !found->second.is_running) batches_.erase(found);
   }
-  const std::pair id(sent.sender(), sent.id());
+}
+
+batch_ledger::batch* batch_ledger::find_or_add(batch_id id) {
   return batches_.size() < max_batches_ || batches_.contains(id) ? &batches_[id] : nullptr;
 }
 
-bool batch_ledger::begin_new(const wire::SendBatch& sent, time_point deadline) {
-  batch* const known = find_or_add(sent);
+bool batch_ledger::begin_new(batch_id id, time_point deadline) {
+  batch* const known = find_or_add(id);
   if (known == nullptr || known->expiry != time_point()) return false;
   known->expiry = deadline;
-  known->losses = sent.losses();
   known->is_running = true;
+  return true;
+}
+
+bool batch_ledger::try_succeed(batch_id id, int succeeded) {
+  batch& ended = batches_.at(id);
+  if (ended.later_attempt) return false;
+  ended.is_running = false;
+  ended.succeeded = static_cast<std::uint32_t>(succeeded);
   return true;
 }
 
 std::optional<batch_ledger::answer> batch_ledger::begin(const wire::SendBatch& sent,
                                                         time_point deadline, reply_callback& done) {
-  batch* const known = find_or_add(sent);
+  batch_ledger::forget(sent);
+  batch* const known = find_or_add({sent.sender(), sent.id()});
   if (known == nullptr) return answer{rejected(call_slots::full_error()), std::move(done)};
   if (sent.losses() < known->losses)
     return answer{misrouted("a later attempt has arrived first"), std::move(done)};
@@ -55,9 +65,9 @@ std::optional<batch_ledger::answer> batch_ledger::begin(const wire::SendBatch& s
 }
 
 // A batch that had no effect may run when it comes again. After a loss it stays known, so that the lost attempt cannot.
-batch_ledger::answer batch_ledger::finish(const wire::SendBatch& sent, int succeeded,
+batch_ledger::answer batch_ledger::finish(batch_id id, int succeeded,
                                           std::optional<wire::Reply> failure) {
-  const auto found = batches_.find({sent.sender(), sent.id()});
+  const auto found = batches_.find(id);
   batch& ended = found->second;
   const bool had_effect = succeeded > 0 || !failure || !comes_again(*failure);
   ended.is_running = false;

@@ -46,6 +46,7 @@ void incoming_calls::offer(wire::Offer added, const key_limits& limits) {
   added.set_knows_backlogs(is_keyed(added));
   added.set_knows_tag_column(added.kind() == wire::Offer::KEYED_IN_STORE);
   added.set_knows_send_batches(true);
+  added.set_takes_bundles(true);
   if (is_keyed(added)) {
     keyed_service& keys = keyed_.try_emplace(name, parts_, name, slots_, absences_).first->second;
     keys.stored.configure(limits);

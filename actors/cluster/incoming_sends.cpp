@@ -22,11 +22,14 @@ send_series incoming_sends::series_of(wire::Call&& call, time_point deadline, ti
   sends->call.Swap(&call);
   sends->call.clear_batch();
   sends->call.set_signature(sends->batch.signature());
+  const send_times times = times_of(sends->call, deadline, now);
+  return {.sends = std::move(sends), .time = times.of_each, .last_start = times.last_start};
+}
+
+send_times incoming_sends::times_of(const wire::Call& call, time_point deadline, time_point now) {
   const duration time = deadline - batch_reply_time - now;
-  const bool is_late = time < min_time_of_further_sends && !stems_from_outbox(sends->call);
-  return {.sends = std::move(sends),
-          .time = time,
-          .last_start = is_late ? time_point::min() : now + max_batch_time};
+  const bool is_late = time < min_time_of_further_sends && !stems_from_outbox(call);
+  return {.of_each = time, .last_start = is_late ? time_point::min() : now + max_batch_time};
 }
 
 bool incoming_sends::has_next(const send_series& rest, time_point now) {
@@ -111,7 +114,8 @@ void incoming_sends::finish(position running, std::optional<wire::Reply> failure
     if (failure) *shown.mutable_failure() = *std::move(failure);
     *outcome.reply.mutable_load() = running->load;
   } else {
-    outcome = ledger_.finish(rest.sends->batch, rest.first, std::move(failure));
+    outcome = ledger_.finish({rest.sends->batch.sender(), rest.sends->batch.id()}, rest.first,
+                             std::move(failure));
   }
   const reply_callback done = std::move(running->done);
   running_.erase(running);

@@ -9,6 +9,12 @@
 
 namespace troupe::cluster {
 
+/// Of the sends of a batch.
+struct send_times {
+  duration of_each{0};
+  time_point last_start = {};  // of all but the first
+};
+
 /// Executes each `SendBatch` that the `batch_ledger` lets begin, and those of outboxes. A send begins when the one before it has ended or has released
 /// its key, so other senders get their turns between the two. A batch ends at its first failure, or after `max_batch_time`.
 class incoming_sends {
@@ -32,6 +38,8 @@ class incoming_sends {
   /// For a valid one that begins now.
   [[nodiscard]] static send_series series_of(wire::Call&& call, time_point deadline,
                                              time_point now);
+  [[nodiscard]] static send_times times_of(const wire::Call& call, time_point deadline,
+                                           time_point now);
   [[nodiscard]] static bool has_next(const send_series& rest, time_point now);
 
   /// May call `done` before it returns.

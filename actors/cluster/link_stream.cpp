@@ -87,6 +87,16 @@ error link_stream::send(const wire::Reply& reply, time_point now) {
                now);
 }
 
+error link_stream::send(const wire::SendBundle& bundle, time_point now) {
+  return write({.message = bundle, .field = wire::Frame::kBundleFieldNumber, .is_admitted = true},
+               now);
+}
+
+error link_stream::send(const wire::BundleOutcomes& outcomes, time_point now) {
+  return write(
+      {.message = outcomes, .field = wire::Frame::kOutcomesFieldNumber, .is_admitted = true}, now);
+}
+
 error link_stream::write(const content& sent, time_point now) {
   const std::size_t own_size = sent.message.ByteSizeLong();
   const std::size_t size =
@@ -100,7 +110,7 @@ error link_stream::write(const content& sent, time_point now) {
   }
   const bool may_wait = size > frame_stream::piece_bytes ||
                         (sent.is_call && stream_.small_backlog_bytes() > shared_limit_);
-  if (may_wait && is_full())
+  if (may_wait && !sent.is_admitted && is_full())
     return {errc::overloaded, concat({"too much waits for the link to ", peer_})};
   if (char* const target = stream_.send_in_place(size, sent.keeps_order)) {
     serialize_to(target, sent.message, sent.field, own_size);

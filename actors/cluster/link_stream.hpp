@@ -21,10 +21,18 @@ class link_stream {
   /// For a frame that has only this.
   [[nodiscard]] error send(const wire::Call& call, time_point now);
   [[nodiscard]] error send(const wire::Reply& reply, time_point now);
+  /// These two are never `overloaded`: ask `is_full` before adding to a bundle.
+  [[nodiscard]] error send(const wire::SendBundle& bundle, time_point now);
+  [[nodiscard]] error send(const wire::BundleOutcomes& outcomes, time_point now);
   /// See `frame_stream::take_output`.
   [[nodiscard]] std::string take_output(std::string spare = {});
   /// Whether a large frame would get `overloaded`.
   [[nodiscard]] bool is_full() const noexcept;
+
+  /// A frame with about this much content is small, and within the limits.
+  [[nodiscard]] std::size_t small_frame_bytes() const noexcept {
+    return std::min(frame_stream::piece_bytes, shared_limit_) / 2;
+  }
 
   /// The bytes must last until `next` has no frame.
   void receive(std::string_view bytes, time_point now);
@@ -45,6 +53,7 @@ class link_stream {
     int field = 0;  // of the frame; 0 if the message is the frame
     bool is_call = false;
     bool keeps_order = false;
+    bool is_admitted = false;
   };
 
   [[nodiscard]] error write(const content& sent, time_point now);

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/spare_memory.hpp>
+
 #include <deque>
 #include <set>
 #include <string>
@@ -31,12 +33,14 @@ struct queued_send {
   std::uint64_t span = 0;  // of its latest attempt
 };
 
+using send_queue = std::deque<queued_send, detail::spare_allocator<queued_send>>;
+
 /// Sends that follow each other to one receiver, and differ only in their payloads and ids. Their senders add to it
 /// until its turn comes, so that the cluster's actor gets one message for all.
 class send_group : public interface {
  public:
   /// No further send is added. The sends belong to the caller's thread from now on.
-  [[nodiscard]] virtual std::deque<queued_send>& close() = 0;
+  [[nodiscard]] virtual send_queue& close() = 0;
   /// Removes the first `count` sends, which have all ended in this way.
   virtual void end(std::size_t count, const error& problem) = 0;
 };

@@ -41,32 +41,15 @@ std::size_t sends_in(const wire::BatchOutcome& outcome) {
   return std::size_t{outcome.succeeded()} + (outcome.has_failure() ? 1 : 0);
 }
 
-}  // namespace
-
-std::optional<batch_receiver> batch_receiver_of(const provider& target) {
-  if (stores_keys(target)) return std::nullopt;
-  return batch_receiver{target.node->name(), target.node->record.node_id(),
-                        target.offer->repeatable() && !can_be_watched(*target.offer)};
-}
-
-wire::SendBatch& make_batch(wire::Call& call, const batch_receiver& receiver,
-                            std::deque<queued_send>& sends, std::size_t max_count, time_point now) {
+/// Turns a copy of the call of a group into one that brings its first sends. Returns the batch, which still lacks its ids.
+wire::SendBatch& make_batch(wire::Call& call, const batch_receiver& receiver, send_queue& sends,
+                            std::size_t max_count, time_point now) {
   call.set_target(receiver.member);
   wire::SendBatch& batch = *call.mutable_batch();
   batch.set_signature(call.signature());
   call.set_signature("sends");
   batch.set_receiver(receiver.node_id);
-  std::size_t bytes = 0;
-  for (std::size_t index = 0; index < std::min(max_count, sends.size()); ++index) {
-    queued_send& send = sends[index];
-    bytes += send.payload.size() + bytes_of_send_ids;
-    if (index > 0 && bytes > max_bytes_of_sends) break;
-    if (send.observer) {
-      if (!send.position) send.position = std::make_unique<wire::TracePosition>();
-      send.position->set_span(send.span = send.observer->begin(receiver.member, now));
-    }
-    add_send(batch, as_batched(send));
-  }
+  add_sends(batch, receiver.member, sends, extent_of(sends, max_count).count, now);
   return batch;
 }
 
@@ -76,7 +59,7 @@ void add_confirmations(wire::SendBatch& batch, std::vector<std::uint64_t>& confi
     batch.add_confirmed(confirmed.back());
 }
 
-void end_spans(const std::deque<queued_send>& sends, std::size_t count, const wire::Reply& reply,
+void end_spans(const send_queue& sends, std::size_t count, const wire::Reply& reply,
                time_point now) {
   for (std::size_t index = 0; index < count; ++index) {
     if (const queued_send& send = sends[index]; send.observer)
@@ -84,8 +67,37 @@ void end_spans(const std::deque<queued_send>& sends, std::size_t count, const wi
   }
 }
 
+}  // namespace
+
+std::optional<batch_receiver> batch_receiver_of(const provider& target) {
+  if (stores_keys(target)) return std::nullopt;
+  return batch_receiver{target.node->name(), target.node->record.node_id(),
+                        target.offer->repeatable() && !can_be_watched(*target.offer)};
+}
+
+batch_extent extent_of(const send_queue& sends, std::size_t max_count) {
+  batch_extent extent;
+  for (const queued_send& send : sends) {
+    const std::size_t bytes = extent.bytes + send.payload.size() + bytes_of_send_ids;
+    if (extent.count == max_count || (extent.count > 0 && bytes > max_bytes_of_sends)) break;
+    extent = {extent.count + 1, bytes};
+  }
+  return extent;
+}
+
+void add_sends(wire::SendBatch& batch, const std::string& member, send_queue& sends,
+               std::size_t count, time_point now) {
+  for (auto send = sends.begin(); count > 0; --count, ++send) {
+    if (send->observer) {
+      if (!send->position) send->position = std::make_unique<wire::TracePosition>();
+      send->position->set_span(send->span = send->observer->begin(member, now));
+    }
+    add_send(batch, as_batched(*send));
+  }
+}
+
 void outgoing_sends::start(call_request&& request) {
-  std::deque<queued_send>& sends = request.sends->close();
+  send_queue& sends = request.sends->close();
   const std::shared_ptr<const begun_batch> begun = std::move(request.begun);
   const auto open = open_.insert(open_.end(), {.request = std::move(request), .sends = sends});
   if (!begun) return attempt(open);

@@ -11,14 +11,10 @@ namespace troupe::cluster {
 
 /// `nullopt` if it takes each send alone.
 [[nodiscard]] std::optional<batch_receiver> batch_receiver_of(const provider& target);
-/// Turns a copy of the call of a group into one that brings its first sends. Returns the batch, which still lacks its ids.
-wire::SendBatch& make_batch(wire::Call& call, const batch_receiver& receiver,
-                            std::deque<queued_send>& sends, std::size_t max_count, time_point now);
-/// Takes as many as a batch may have.
-void add_confirmations(wire::SendBatch& batch, std::vector<std::uint64_t>& confirmed);
-/// For the first `count` sends, whose batch has got this reply.
-void end_spans(const std::deque<queued_send>& sends, std::size_t count, const wire::Reply& reply,
-               time_point now);
+[[nodiscard]] batch_extent extent_of(const send_queue& sends, std::size_t max_count);
+/// Adds the first `count` sends, and begins the spans of their attempts.
+void add_sends(wire::SendBatch& batch, const std::string& member, send_queue& sends,
+               std::size_t count, time_point now);
 
 /// Delivers the sends of a `send_group` in their order. They travel in batches, of which one is under way.
 /// A stored key, and a service that several members run, get one call for each.
@@ -54,7 +50,7 @@ class outgoing_sends {
   };
   struct delivery {
     call_request request;
-    std::deque<queued_send>& sends;
+    send_queue& sends;
     std::size_t window = max_batch_sends;
     std::size_t repeated = 0;  // sends of a batch that was lost with its process. They go alone.
     std::optional<turn> current = {};

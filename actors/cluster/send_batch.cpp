@@ -22,9 +22,12 @@ void add_send(wire::SendBatch& batch, const batched_send& send) {
 }
 
 bool has_valid_batch(const wire::Call& call) {
-  const wire::SendBatch& batch = call.batch();
+  return has_whole_sends(call.batch(), !call.identity().outbox().empty());
+}
+
+bool has_whole_sends(const wire::SendBatch& batch, bool has_identities) {
   const int count = count_of(batch);
-  const int identities = call.identity().outbox().empty() ? 0 : count;
+  const int identities = has_identities ? count : 0;
   return count > 0 && std::cmp_less_equal(count, max_batch_sends) &&
          batch.ids_size() == ids_of_send * count && std::ranges::is_sorted(batch.ends()) &&
          batch.ends(count - 1) == batch.payloads().size() &&

@@ -22,8 +22,16 @@ struct batched_send {
   const wire::TracePosition* position = nullptr;
 };
 
+/// Of the first sends of a group that fit into one batch.
+struct batch_extent {
+  std::size_t count = 0;
+  std::size_t bytes = 0;
+};
+
 void add_send(wire::SendBatch& batch, const batched_send& send);
 [[nodiscard]] inline int count_of(const wire::SendBatch& batch) { return batch.ends_size(); }
+/// Whether it has 1 to `max_batch_sends` whole sends.
+[[nodiscard]] bool has_whole_sends(const wire::SendBatch& batch, bool has_identities);
 /// Whether the call has a batch of 1 to `max_batch_sends` whole sends. The next two need that.
 [[nodiscard]] bool has_valid_batch(const wire::Call& call);
 [[nodiscard]] batched_send send_at(const wire::SendBatch& batch, int index);

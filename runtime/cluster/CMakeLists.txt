@@ -11,7 +11,7 @@ troupe_actor_library(troupe_cluster
   SOURCES node_addresses.cpp member_file.cpp pending_call.cpp cluster_actor.cpp cluster_thread.cpp local_service.cpp cluster_hub.cpp
           cluster_client.cpp cluster_metrics.cpp cluster_routes.cpp cluster_module.cpp cluster_api.cpp lease_slot.cpp
           cluster_driver.cpp simulated_actor.cpp hop_spans.cpp keys/clustered_keys.cpp keys/node_memory.cpp keys/node_loaded_key.cpp actors/arrived_call.cpp actors/send_run.cpp actors/node_actors.cpp actors/cluster_watches.cpp ordered_jobs.cpp paced_tasks.cpp
-          links/link.cpp links/link_calls.cpp links/link_sends.cpp links/link_server.cpp links/link_set.cpp links/link_thread.cpp links/route_table.cpp
+          links/link.cpp links/link_calls.cpp links/link_sends.cpp links/link_server.cpp links/bundle_server.cpp links/link_set.cpp links/link_thread.cpp links/route_table.cpp
           links/socket_link.cpp links/socket_network.cpp
           open_messages.cpp cluster_send.cpp keys/listing_route.cpp
           quarantine/quarantine_table.cpp quarantine/node_quarantine.cpp quarantine/quarantine_routes.cpp keys/key_inspection.cpp

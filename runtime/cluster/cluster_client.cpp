@@ -278,18 +278,33 @@ error removed_service(const std::string& name) {
   return {errc::unavailable, concat({"the service '", name, "' was removed"})};
 }
 
+/// See `send_address::common`.
+std::shared_ptr<const wire::Call> common_call_of(const cluster_client::target& target,
+                                                 const detail::outgoing_request& request, detail::send_mode mode) {
+  const auto make = [&] {
+    auto call = std::make_shared<wire::Call>();
+    fill_call(*call, target, {}, request);
+    call->clear_request_id();
+    call->clear_trace_high();
+    call->clear_trace_low();
+    call->set_one_way(true);
+    call->set_needs_state(mode == detail::send_mode::if_alive);
+    call->set_remaining_ns((request.deadline - request.sent).count());
+    return call;
+  };
+  if (request.attributes || mode == detail::send_mode::if_alive) return make();
+  cluster_client::plain_send_call& kept = target.plain_sends;
+  std::call_once(kept.is_made, [&] { kept.call = make(); });
+  return kept.call;
+}
+
 error post_to_cluster(const cluster_client::target& target, const std::string& key,
                       const detail::outgoing_request& request, detail::send_mode mode) {
   if (!target.codecs.is_serializable()) return removed_service(target.service);
   result<std::string> payload = encode(target.codecs.request, request.content);
   if (!payload) return payload.error();
-  const auto fill = [&](wire::Call& call) { fill_call(call, target, key, request); };
-  return start_send(target.hub,
-                    {.service = target.service,
-                     .key = key,
-                     .member = target.calls.member,
-                     .codecs = target.codecs},
-                    *std::move(payload), request, mode, std::cref(fill));
+  return start_send(target.hub, {.common = common_call_of(target, request, mode), .key = key, .codecs = target.codecs},
+                    *std::move(payload), request, mode);
 }
 
 /// Returns `nullopt` if the send must go through the cluster. Otherwise its receiver has counted an error.

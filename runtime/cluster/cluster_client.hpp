@@ -9,6 +9,17 @@ namespace troupe::cluster {
 /// encoded nor seen by the cluster's actor.
 class cluster_client final : public detail::standalone_client, public detail::draining_client {
  public:
+  /// What the sends without attributes have in common. A copy makes its own, since its target differs.
+  struct plain_send_call {
+    plain_send_call() = default;
+    plain_send_call(const plain_send_call& /*other*/) noexcept {}
+    plain_send_call& operator=(const plain_send_call&) = delete;
+    ~plain_send_call() = default;
+
+    std::once_flag is_made;
+    std::shared_ptr<const wire::Call> call;
+  };
+
   struct target {
     std::shared_ptr<const cluster_hub> hub;
     std::string service;
@@ -17,6 +28,7 @@ class cluster_client final : public detail::standalone_client, public detail::dr
     bool uses_routing_key = false;  // see `by_routing_key`
     bool is_spawned = false;        // Its keys are actors that stay on `calls.member`.
     std::string signature = codecs.signature();
+    mutable plain_send_call plain_sends = {};
   };
 
   explicit cluster_client(std::shared_ptr<const target> called, std::string key = {})

@@ -16,18 +16,6 @@ bool is_plain(const call_request& request) {
 }
 
 /// Returns false if the call is left to the actor.
-bool start_sends_on_link(const cluster_hub& hub, const std::shared_ptr<pending_call>& pending) {
-  call_request& request = pending->request;
-  const auto routes = hub.routes.get();
-  const route* const target = routes->find_for_batch(request.call);
-  if (target != nullptr && !request.cancel.stop_possible() && !request.call.needs_state() &&
-      target->way->home().sends.start(pending))
-    return true;
-  request.order_mark = hub.order_mark(request.call.service(), request.call.key());
-  return false;
-}
-
-/// The same for a call.
 bool start_on_link(const cluster_hub& hub, const std::shared_ptr<pending_call>& pending) {
   call_request& request = pending->request;
   wire::Call& call = request.call;
@@ -37,7 +25,7 @@ bool start_on_link(const cluster_hub& hub, const std::shared_ptr<pending_call>& 
   if (found != nullptr && !found->has_one_receiver(call)) return false;
   if (found != nullptr && found->is_keyed && request.uses_routing_key && call.key().empty())
     call.set_key(call.routing_key());
-  const route* const target = found != nullptr && is_plain(request) ? found->find(call) : nullptr;
+  const route* const target = found != nullptr && is_plain(request) ? found->find(call, call.key()) : nullptr;
   const bool follows_others =
       !hub.messages.empty() &&
       hub.messages.has_any(open_messages::receiver_hash(call.service(), call.key()));
@@ -139,7 +127,7 @@ void cluster_hub::call(recycled<call_request> owned) const {
     return request.done(rejected(call_slots::full_error()));
   auto pending = std::make_shared<pending_call>(std::move(owned), open_calls);
   const auto permit = host->enter_nested();
-  if (!permit || (request.sends ? start_sends_on_link : start_on_link)(*this, pending)) return;
+  if (!permit || (!request.sends && start_on_link(*this, pending))) return;
   if (const caf::actor receiver = actor.get()) {
     caf::anon_send(receiver, cluster_task{[pending = std::move(pending), counted = posts->add(),
                                            address = receiver.address()](cluster_state& state) {

@@ -81,6 +81,12 @@ struct local_service {
   [[nodiscard]] detail::any_result decode_request(const std::string& bytes) const {
     return messages_of_members->decode_request(offer.service(), codecs.request, bytes);
   }
+  /// Whether a link can bring it this call without the cluster's actor.
+  [[nodiscard]] bool takes_from_link(const wire::Call& call) const {
+    return offer.signature() == call.signature() &&
+           (offer.kind() == wire::Offer::STATELESS || can_be_watched(offer)) &&
+           (!call.to_spawned() || offer.kind() == wire::Offer::SPAWNED);
+  }
   /// Null unless the service has mailboxes on this node.
   [[nodiscard]] const std::shared_ptr<detail::local_keys>& actors() const noexcept {
     return keys ? keys : spawned;

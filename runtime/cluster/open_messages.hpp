@@ -5,6 +5,7 @@
 #include <unordered_map>
 
 #include "runtime/service/calls/service_client.hpp"
+#include "runtime/shared/spin_lock.hpp"
 
 namespace troupe::cluster {
 
@@ -16,7 +17,7 @@ class open_send_group;
 /// It also knows the group that the next send to a receiver may join. That is the last message which the actor was given
 /// for it, provided that no other was given meanwhile. So a send that joins overtakes nothing of its own thread.
 ///
-/// Thread-safe. It has a mutex because senders cannot wait for a message.
+/// Thread-safe. It has a lock because senders cannot wait for a message.
 class open_messages {
  public:
   static constexpr std::size_t max_sends = 100'000;  // One receiver may have half of both bounds.
@@ -75,8 +76,10 @@ class open_messages {
               std::size_t bytes);
 
   const std::size_t max_bytes_;
-  mutable std::mutex lock_;
-  std::unordered_map<std::uint64_t, amount> by_receiver_;
+  mutable detail::spin_lock lock_;
+  std::unordered_map<std::uint64_t, amount, std::hash<std::uint64_t>, std::equal_to<>,
+                     detail::spare_allocator<std::pair<const std::uint64_t, amount>>>
+      by_receiver_;
   std::size_t bytes_ = 0;
   std::uint64_t round_ = 0;
   std::atomic<std::size_t> sends_ = 0;

@@ -17,7 +17,7 @@ class notice_group final : public send_group {
         is_recorded_(call.identity().needs_watch()),
         on_undelivered_(std::move(on_undelivered)) {}
 
-  [[nodiscard]] std::deque<queued_send>& close() override { return sends; }
+  [[nodiscard]] send_queue& close() override { return sends; }
   void end(std::size_t count, const error& problem) override {
     sends.erase(sends.begin(), sends.begin() + static_cast<std::ptrdiff_t>(count));
     if (is_recorded_ && !ends_watch(problem)) return on_undelivered_();
@@ -26,7 +26,7 @@ class notice_group final : public send_group {
       actors_.count_losses(service_, problem, count);
   }
 
-  std::deque<queued_send> sends;
+  send_queue sends;
 
  private:
   local_actors& actors_;

@@ -8,11 +8,18 @@
 namespace troupe::cluster {
 namespace {
 
+// The conversions of a program take a string.
+detail::any_result decode_send(const local_service& service, std::string_view payload) {
+  if (payload.size() > max_recycled_bytes) return service.decode_request(std::string(payload));
+  thread_local std::string text;
+  return service.decode_request(text.assign(payload));
+}
+
 /// Only one of its sends is open at a time, so it needs no lock. Each is a call, whose response the sender's node waits for.
 class send_run final : public std::enable_shared_from_this<send_run> {
  public:
-  send_run(std::shared_ptr<const local_service> service, send_series series, series_callback done)
-      : service_(std::move(service)), series_(std::move(series)), done_(std::move(done)) {}
+  send_run(arrived_sends sends, series_callback done)
+      : sends_(std::move(sends)), done_(std::move(done)) {}
 
   // A send may end before `begin_next` returns, which must not fill the stack.
   void go_on() {
@@ -44,24 +51,23 @@ class send_run final : public std::enable_shared_from_this<send_run> {
 
   void begin_next() {
     const time_point now = service_->client->now();
-    const int index = series_.first + succeeded_;
-    if (index == count_of(series_.sends->batch) || (succeeded_ > 0 && now > last_start_))
-      return finish(std::nullopt);
-    const batched_send send = send_at(series_.sends->batch, index);
-    detail::any_result content = service_->decode_request(payload_.assign(send.payload));
+    const int index = sends_.first + succeeded_;
+    if (index == sends_.end || (succeeded_ > 0 && now > last_start_)) return finish(std::nullopt);
+    const batched_send send = send_at(*sends_.columns, index);
+    detail::any_result content = decode_send(*service_, send.payload);
     if (!content) return finish(reply_to_unreadable(content.error()));
     detail::outgoing_request request{.content = *std::move(content),
-                                     .deadline = now + series_.time,
+                                     .deadline = now + common_.times.of_each,
                                      .id = {send.request_id},
                                      .trace = trace_in(send),
-                                     .attributes = attributes_,
+                                     .attributes = common_.attributes,
                                      .sent = now,
-                                     .origin = origin_};
+                                     .origin = common_.origin};
     cell_ ? call_actor(request) : call_service(std::move(request));
   }
 
   void call_actor(detail::outgoing_request& request) {
-    auto open = std::make_shared<const open_send>(shared_from_this(), std::move(request.content));
+    auto open = detail::make_transient<open_send>(shared_from_this(), std::move(request.content));
     request.content = detail::enclose<detail::remote_request>(open->content, open);
     detail::key_callback respond = [open = std::move(open)](const detail::any_result& response) {
       open->end(response ? error() : response.error());
@@ -85,44 +91,58 @@ class send_run final : public std::enable_shared_from_this<send_run> {
   void end_send(const error& problem) {
     if (problem)
       return finish(has_lost_receiver(problem) ? std::nullopt : std::optional(failure(problem)));
-    if (++succeeded_ == 1 && series_.first == 0) allow_for_wait();
+    if (++succeeded_ == 1 && sends_.begins_batch) allow_for_wait();
     go_on();
   }
 
   // Behind a standing queue, each batch would end with its first send.
   void allow_for_wait() {
-    if (count_of(series_.sends->batch) == 1) return;
+    if (sends_.first + 1 == sends_.end) return;
     const time_point latest = last_start_ + batch_reply_time - std::chrono::seconds(1);
     last_start_ = std::min(latest, service_->client->now() + incoming_sends::max_batch_time);
   }
 
+  // A send that its handler keeps must not keep the whole frame.
   void finish(std::optional<wire::Reply> failure) {
+    const std::shared_ptr<const sends_in_common> frame = std::move(sends_.common);
     std::exchange(done_, {})(succeeded_, std::move(failure));
   }
 
-  const std::shared_ptr<const local_service> service_;
-  const send_series series_;
+  arrived_sends sends_;
+  const sends_in_common& common_ = *sends_.common;
+  const std::shared_ptr<const local_service> service_ = common_.service;
   const std::shared_ptr<detail::entity_cell> cell_ =
-      service_->actors()
-          ? service_->actors()->directory().find_or_add(std::string(series_.sends->call.key()))
-          : nullptr;
-  const detail::shared_attributes attributes_ = attributes_of(series_.sends->call, {});
-  const detail::call_origin origin_ = origin_in(series_.sends->call);
+      service_->actors() ? service_->actors()->directory().find_or_add(std::string(sends_.key))
+                         : nullptr;
   series_callback done_;
-  std::string payload_;  // Its memory serves all sends.
-  time_point last_start_ = series_.last_start;
+  time_point last_start_ = common_.times.last_start;
   int succeeded_ = 0;
   std::atomic<int> steps_ = 0;  // that `go_on` has yet to finish
 };
 
 }  // namespace
 
+void begin_sends(arrived_sends sends, series_callback done) {
+  detail::make_transient<send_run>(std::move(sends), std::move(done))->go_on();
+}
+
 // To decode a send is code of the program.
 void run_sends_of(std::shared_ptr<const local_service> service, send_series series,
                   series_callback done) {
   ordered_jobs& arrivals = *service->arrivals;
-  arrivals.run([run = std::make_shared<send_run>(std::move(service), std::move(series),
-                                                 std::move(done))] { run->go_on(); });
+  const received_sends& received = *series.sends;
+  const auto kept =
+      std::make_shared<std::pair<sends_in_common, std::shared_ptr<const received_sends>>>(
+          sends_in_common(std::move(service), received.call, {series.time, series.last_start}),
+          series.sends);
+  arrivals.run(std::bind_front(begin_sends,
+                               arrived_sends{.common = {kept, &kept->first},
+                                             .columns = &received.batch,
+                                             .key = received.call.key(),
+                                             .first = series.first,
+                                             .end = count_of(received.batch),
+                                             .begins_batch = series.first == 0},
+                               std::move(done)));
 }
 
 }  // namespace troupe::cluster

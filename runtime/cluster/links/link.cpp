@@ -9,6 +9,12 @@ constexpr std::size_t max_bytes_at_actor = 128U << 10U;
 constexpr std::size_t bytes_of_any_frame = 64;
 constexpr std::size_t max_work_in_job = 16;  // Other threads of the pool may take the rest.
 
+void cut_error_texts(wire::Reply& reply, std::size_t max_bytes) {
+  wire::Reply& failed =
+      reply.batch().has_failure() ? *reply.mutable_batch()->mutable_failure() : reply;
+  if (failed.error_text().size() > max_bytes) failed.mutable_error_text()->resize(max_bytes);
+}
+
 void add_spare_message(wire::Frame& frame, std::string_view bytes) {
   if (bytes.size() > max_recycled_bytes) return;
   if (link_stream::has_field(bytes, wire::Frame::kCallFieldNumber))
@@ -64,7 +70,63 @@ void link::flush_soon(bool is_alone, std::size_t bytes) {
 std::string link::take_output(std::string spare) {
   is_flush_due_ = false;
   const std::lock_guard hold(lock_);
+  write_gathered();
   return stream_.take_output(std::move(spare));
+}
+
+bool link::takes_batches() const {
+  const std::lock_guard hold(lock_);
+  return !is_closed_ && !stream_.is_full();
+}
+
+error link::add_batch(const outgoing_batch& batch, time_point now) {
+  const std::lock_guard hold(lock_);
+  const std::size_t max_bytes = stream_.small_frame_bytes();
+  bool has_room = bundle_.has_room(batch, max_bytes);
+  if (!has_room) {
+    write_gathered();
+    has_room = bundle_.has_room(batch, max_bytes);
+  }
+  bundle_.add(batch, now);
+  return has_room ? error() : write_bundle();
+}
+
+void link::add_outcome(std::uint64_t id, std::uint64_t tag, const wire::Reply* reply) {
+  const std::lock_guard hold(lock_);
+  if (is_closed_) return;
+  const std::size_t max_bytes = stream_.small_frame_bytes();
+  if (reply == nullptr) {
+    outcomes_.add_succeeded(id);
+    outcomes_.add_succeeded(tag);
+    outcome_bytes_ += 2 * sizeof id;
+  } else {
+    wire::BundleOutcomes::Other& other = *outcomes_.add_others();
+    other.set_id(id);
+    other.set_tag(tag);
+    cut_error_texts(*other.mutable_reply() = *reply, max_bytes / 2);
+    outcome_bytes_ += other.ByteSizeLong() + sizeof id;
+  }
+  if (outcome_bytes_ >= max_bytes) write_gathered();
+}
+
+void link::confirm(std::uint64_t batch) {
+  const std::lock_guard hold(lock_);
+  bundle_.confirm(batch);
+}
+
+error link::write_bundle() {
+  error problem =
+      stream_.send(bundle_.finish(stream_.small_frame_bytes()), home_->hub->host->now());
+  bundle_.clear();
+  return problem;
+}
+
+// Both are far below the limit, so neither can fail.
+void link::write_bundle_and_outcomes() {
+  if (!bundle_.empty()) std::ignore = write_bundle();
+  if (std::exchange(outcome_bytes_, 0) == 0) return;
+  std::ignore = stream_.send(outcomes_, home_->hub->host->now());
+  outcomes_.Clear();
 }
 
 void link::establish(const wire::Hello& hello, std::uint64_t seed) {
@@ -133,6 +195,10 @@ bool link::dispatch(wire::Frame& frame, link_work& work) {
   switch (frame.content_case()) {
     case wire::Frame::kCall: return server_.serve(frame, work);
     case wire::Frame::kReply: return calls_.receive(frame, work);
+    case wire::Frame::kBundle: return bundles_.serve(*frame.mutable_bundle(), work);
+    case wire::Frame::kOutcomes:
+      home_->sends.receive(*this, *frame.mutable_outcomes());
+      return true;
     case wire::Frame::kCancel: return server_.cancel(frame.cancel().id());
     default: return false;
   }

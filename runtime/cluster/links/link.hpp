@@ -1,6 +1,8 @@
 #pragma once
 
 #include "actors/cluster/link_stream.hpp"
+#include "actors/cluster/send_bundle.hpp"
+#include "runtime/cluster/links/bundle_server.hpp"
 #include "runtime/cluster/links/link_calls.hpp"
 #include "runtime/cluster/links/link_server.hpp"
 
@@ -33,10 +35,21 @@ class link : public interface, public std::enable_shared_from_this<link> {
   [[nodiscard]] error send(const Message& message, time_point now) {
     const std::lock_guard hold(lock_);
     if (is_closed_) return {errc::unavailable, "the link was closed"};
+    write_gathered();
     error problem = stream_.send(message, now);
     if (problem.code == errc::overloaded) is_full_ = true;
     return problem;
   }
+  // Batches and their outcomes are gathered until the next frame or flush, so nothing overtakes them.
+  /// False once it is closed, and while too much waits for the peer.
+  [[nodiscard]] bool takes_batches() const;
+  /// Returns `too_large` beyond the limit of either side. A flush must follow these two.
+  [[nodiscard]] error add_batch(const outgoing_batch& batch, time_point now);
+  /// Without `reply`, all sends of the batch have succeeded.
+  void add_outcome(std::uint64_t id, std::uint64_t tag, const wire::Reply* reply);
+  /// See `bundle_writer::confirm`.
+  void confirm(std::uint64_t batch);
+
   /// Writes what was sent.
   virtual void flush() = 0;
   /// A small frame that `is_alone` is written at once. Others wait for the thread of the link, so that they share a system call.
@@ -44,6 +57,7 @@ class link : public interface, public std::enable_shared_from_this<link> {
   /// Whether it has rejected a frame, and has had no room since.
   [[nodiscard]] bool is_full() const noexcept { return is_full_.load(std::memory_order_relaxed); }
   [[nodiscard]] link_calls& calls() noexcept { return calls_; }
+  [[nodiscard]] bundle_server& bundles() noexcept { return bundles_; }
   [[nodiscard]] link_home& home() const noexcept { return *home_; }
   [[nodiscard]] connection_id id() const noexcept { return id_; }
   /// Once it is established.
@@ -82,18 +96,28 @@ class link : public interface, public std::enable_shared_from_this<link> {
 
   /// Returns false if no complete frame is left.
   [[nodiscard]] bool read_frame(link_work& work);
+  // These need the lock.
+  void write_gathered() {
+    if (!bundle_.empty() || outcome_bytes_ > 0) write_bundle_and_outcomes();
+  }
+  void write_bundle_and_outcomes();
+  [[nodiscard]] error write_bundle();
 
   const connection_id id_;
   const std::shared_ptr<link_home> home_;
   std::string peer_;
   link_calls calls_{*this, *home_};
   link_server server_{*this, *home_};
+  bundle_server bundles_{*this, *home_};
   std::atomic<bool> is_established_ = false;
   std::atomic<bool> is_flush_due_ = false;
   std::atomic<bool> is_full_ = false;
 
   mutable std::mutex lock_;
   link_stream stream_;
+  bundle_writer bundle_;
+  wire::BundleOutcomes outcomes_;
+  std::size_t outcome_bytes_ = 0;
   bool is_closed_ = false;
   bool has_ended_ = false;
   actor_input input_;

@@ -16,7 +16,6 @@ bool link_calls::send(call_request& request, begun_attempt& attempt, const route
     attempt.span = request.observer->begin(target.member, attempt.start);
     call.mutable_position()->set_span(attempt.span);
   }
-  if (call.has_batch()) add_confirmations(*call.mutable_batch(), confirmed_);
   const error problem = link_.send(call, attempt.start);
   if (!problem) return true;
   if (request.observer) request.observer->end(attempt.span, problem.code, false, attempt.start);
@@ -67,11 +66,6 @@ bool link_calls::receive(wire::Frame& frame, link_work& work) {
   if (request.observer) request.observer->end(open->attempt.span, errc::none, true, work.now);
   work.add(std::move(open->call), {frame.unsafe_arena_release_reply(), {work.frame_bytes}});
   return true;
-}
-
-void link_calls::confirm(std::uint64_t batch) {
-  const std::lock_guard hold(lock_);
-  confirmed_.push_back(batch);
 }
 
 std::optional<link_calls::open_call> link_calls::take(std::uint64_t id) {

@@ -31,9 +31,6 @@ class link_calls {
   [[nodiscard]] bool start(const std::shared_ptr<pending_call>& call, const route& target);
   /// After false, the reply is left to the actor.
   [[nodiscard]] bool receive(wire::Frame& frame, link_work& work);
-  /// The next batch tells the peer that this one will not come again.
-  void confirm(std::uint64_t batch);
-
   [[nodiscard]] std::optional<open_call> take(std::uint64_t id);
   /// Takes those whose deadlines are not later, in their order, and notes the next one in the home.
   [[nodiscard]] std::vector<open_call> take_due(time_point last_deadline);
@@ -45,7 +42,6 @@ class link_calls {
   link_home& home_;
   std::mutex lock_;
   std::unordered_map<std::uint64_t, open_call> open_;
-  std::vector<std::uint64_t> confirmed_;
   std::uint64_t last_id_ = 0;
 };
 

@@ -7,8 +7,8 @@
 
 namespace troupe::cluster {
 
-/// Brings the calls and sends that arrive on one link to their mailboxes or workers, and sends their replies. It leaves to the cluster's
-/// actor what needs a decision: a call that is rejected, repeated, relayed or streamed, and one for a stored key or a singleton.
+/// Brings the calls that arrive on one link to their mailboxes or workers, and sends their replies. It leaves to the cluster's
+/// actor what needs a decision: a call that is rejected, repeated, relayed or streamed, and one for a stored key, a singleton or a batch.
 ///
 /// Thread-safe. It has a mutex because a reply cannot wait for a message.
 class link_server {
@@ -32,8 +32,6 @@ class link_server {
 
   [[nodiscard]] std::shared_ptr<const local_service> receiver_of(const wire::Call& call,
                                                                  link_work& work) const;
-  void run_batch(std::shared_ptr<const local_service> service, const send_series& series,
-                 reply_callback done);
   [[nodiscard]] std::stop_token watch_cancellation(std::uint64_t id);
   void respond(const served_call& served, wire::Reply&& reply);
 

@@ -44,6 +44,7 @@ void link_set::begin_run() {
   if (context.now < next_due()) return;
   home_->next_due = time_point::max();
   for (const auto& [id, open] : links_) adopt_due(*open, context.now + min_time_between_searches);
+  home_->sends.take_late(context.now + min_time_between_searches);
 }
 
 std::uint64_t link_set::hash_of_ways() const {
@@ -105,6 +106,14 @@ void link_set::read(connection_id id) {
       end(id, *objection);
       break;
     }
+    if (frame.has_bundle() && !source->peer().empty()) {
+      if (is_valid(frame.bundle())) {
+        source->bundles().serve_by_actor(frame.bundle(), *state_);
+        continue;
+      }
+      end(id, {rejection::malformed, "a bundle has batches of whole sends, and nothing else"});
+      break;
+    }
     if (frame.has_reply()) adopt(id, frame.reply().id());
     state_->links().received(id, std::move(frame));
     state_->apply_records();
@@ -149,6 +158,7 @@ void link_set::close(connection_id id) {
   ended->close();
   ended->shut_down();
   adopt_due(*ended, time_point::max());
+  home_->sends.take_lost(*ended);
   next_review_ = {};
 }
 

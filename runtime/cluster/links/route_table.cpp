@@ -14,7 +14,7 @@ route route_to(const provider& target, const route_table::link_finder& link_to) 
           .capacity = node.record.capacity(),
           .max_attempts = max_attempts_of(*target.offer, false, false),
           .max_attempts_of_items = max_attempts_of(*target.offer, false, true),
-          .takes_batches = for_batches.has_value(),
+          .takes_batches = for_batches.has_value() && target.offer->takes_bundles(),
           .for_batches = for_batches.value_or(batch_receiver())};
 }
 
@@ -47,23 +47,23 @@ const route* owner_among(const std::vector<route>& owners, const std::string& ke
 
 }  // namespace
 
-const route* service_routes::find(const wire::Call& call) const {
+const route* service_routes::find(const wire::Call& call, const std::string& key) const {
   const route* found = nullptr;
   if (!call.target().empty()) {
     const auto named = std::ranges::find(providers, call.target(), &route::member);
     if (named != providers.end()) found = &*named;
   } else if (is_keyed) {
-    if (!call.key().empty()) found = owner_among(owners, call.key());
+    if (!key.empty()) found = owner_among(owners, key);
   } else if (!providers.empty()) {
     found = &providers.front();
   }
   return found != nullptr && found->way ? found : nullptr;
 }
 
-const route* route_table::find_for_batch(const wire::Call& call) const {
+const route* route_table::find_for_batch(const wire::Call& call, const std::string& key) const {
   const service_routes* const all = find(call.service());
   const route* const found =
-      all != nullptr && all->has_one_receiver(call) ? all->find(call) : nullptr;
+      all != nullptr && all->has_one_receiver(call) ? all->find(call, key) : nullptr;
   return found != nullptr && found->takes_batches ? found : nullptr;
 }
 

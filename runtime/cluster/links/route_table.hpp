@@ -34,7 +34,7 @@ struct service_routes {
     return !is_stored && (is_keyed || !call.target().empty() || providers.size() < 2);
   }
   /// For such a call. It is null unless a link leads to its receiver now.
-  [[nodiscard]] const route* find(const wire::Call& call) const;
+  [[nodiscard]] const route* find(const wire::Call& call, const std::string& key) const;
 };
 
 /// Where services and keys live. The cluster's actor publishes a new one after each change, and any thread reads it.
@@ -50,8 +50,8 @@ struct route_table {
     const auto found = services.find(service);
     return found == services.end() ? nullptr : &found->second;
   }
-  /// Null unless a link leads to the only receiver of these sends, and that takes batches.
-  [[nodiscard]] const route* find_for_batch(const wire::Call& call) const;
+  /// Null unless a link leads to the only receiver of these sends, and that takes bundles.
+  [[nodiscard]] const route* find_for_batch(const wire::Call& call, const std::string& key) const;
 
   std::string self;
   std::uint64_t node_id = 0;

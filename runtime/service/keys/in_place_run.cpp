@@ -267,6 +267,10 @@ void in_place_run::release_key(const key_session& session) {
   if (!end_borrow(*cell_)) return cell_->lock.unlock();
   at_release_ = {.bytes = cell_->extras->bytes, .timers = cell_->extras->timers};
   keys_.turns().leave(*cell_);
+  if (!message_->is_call()) return;
+  if (const auto* const remote =
+          envelope_of<remote_request>(static_cast<const key_request*>(message_)->request))
+    remote->on_release();
 }
 
 // After a failure the key keeps its bytes and timers. The effects of a success leave before the next handler begins.

@@ -377,8 +377,12 @@ inline key_destination key_turns::make_ready(entity_cell& cell) const {
   // The router must see the callers of a stored key, since its background work waits in their turn; see `key_callers`.
   const shared_attributes& attributes = cell.mailbox.first()->attributes;
   const bool is_named = attributes && cell.is_stored() && !attributes->caller.empty();
-  if (is_admitted || (!is_named && !keys_.needs_permits() &&
-                      keys_.scheduler().shared().calls() < max_ready_calls_))
+  const bool is_free = !is_named && !keys_.needs_permits();
+  // Each node bounds the number of its sends.
+  if (is_free && !is_admitted && !cell.is_stored() && cell.mailbox.first()->is_call() &&
+      is_remote_send(call_of(*cell.mailbox.first())) && calls == nullptr)
+    return list_in(cell, ready_queue::sends);
+  if (is_admitted || (is_free && keys_.scheduler().shared().calls() < max_ready_calls_))
     return list_in(cell, ready_queue::calls);
   cell.phase = key_phase::running;
   return key_destination::router;

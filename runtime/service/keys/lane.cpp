@@ -749,10 +749,10 @@ inline void lane::run_call(entity_cell& cell, key_request& call, time_point star
   keys_.requests().succeed(call, std::move(response), start, routes());
 }
 
-// A call from another node has a cluster that follows its turn.
+// The response to a call from another node must be encoded before its change counts.
 inline bool lane::try_borrow_for(entity_cell& cell, const key_request& call, time_point start) {
   if (!samples_ || has_idempotency_key(call) || call.deadline > start + send_time_ ||
-      envelope_of<remote_request>(call.request) != nullptr)
+      (!is_remote_send(call) && envelope_of<remote_request>(call.request) != nullptr))
     return false;
   cell_lock hold(cell.lock);
   return !cell.is_cleared && in_place_.may_borrow(cell) && hold.release() != nullptr;

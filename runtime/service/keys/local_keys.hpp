@@ -195,4 +195,10 @@ class local_keys final : public client_home,
       decltype(lanes_)(deps_.loops->width());  // see `lane_at`
 };
 
+/// A send of another node is a call only for its outcome. The calls of its handler have its source too.
+[[nodiscard]] inline bool is_remote_send(const key_request& call) {
+  return call.origin.source == call_origin::kind::send && !call.origin.is_nested &&
+         envelope_of<remote_request>(call.request) != nullptr;
+}
+
 }  // namespace troupe::detail

@@ -15,7 +15,7 @@ class numbered_sends final : public send_group {
       send.payload.assign(bytes, 'x');
     }
   }
-  [[nodiscard]] std::deque<queued_send>& close() override { return sends_; }
+  [[nodiscard]] send_queue& close() override { return sends_; }
   void end(std::size_t count, const error& problem) override {
     if (count > 0) outcomes[problem.code] += count;
     ++ends;
@@ -26,7 +26,7 @@ class numbered_sends final : public send_group {
   int ends = 0;
 
  private:
-  std::deque<queued_send> sends_;
+  send_queue sends_;
 };
 
 class send_batches : public cluster_fixture {

@@ -168,6 +168,78 @@ TEST_F(linked_nodes, take_sends_for_more_keys_than_may_be_under_way) {
   climbed->wait();
 }
 
+TEST_F(linked_nodes, bring_sends_to_many_keys_of_two_services_past_one_that_is_slow) {
+  constexpr int keys = 3000;
+  constexpr int last_step = 3;
+  const auto climbed = std::make_shared<std::latch>(2 * keys * last_step);
+  const auto make = [climbed](const std::string& /*key*/) { return ladder{climbed.get()}; };
+  cluster_node& server =
+      start("server", [](options& settings) { settings.node.scheduler_threads = 2; });
+  server.add_keyed<ladder>("left", {}, make);
+  server.add_keyed<ladder>("right", {}, make);
+  server.add_function("slow",
+                      [climbed](const number& request) { return climbed->wait(), request; });
+  cluster_node& client = start("client");
+  const std::array services{handle_of(client, "left"), handle_of(client, "right")};
+  EXPECT_FALSE(handle_of(client, "slow").send({}));
+  for (int step = 1; step <= last_step; ++step) {
+    for (int index = 0; index < 2 * keys; ++index) {
+      const steps& chosen = services.at(static_cast<std::size_t>(index / 3 % 2));
+      EXPECT_FALSE(chosen.for_key(std::to_string(index)).send(number_of(step)));
+    }
+  }
+  climbed->wait();
+  EXPECT_EQ(ask(services[0].for_key("0"), 0), last_step);
+}
+
+TEST_F(linked_nodes, run_each_send_to_many_keys_once_although_their_link_ends_again_and_again) {
+  struct adder : ladder {
+    number operator()(const number& next) {
+      count.set_value(next.value() == 0 ? count.value() : (10 * count.value()) + next.value());
+      return count;
+    }
+  };
+  constexpr int keys = 2000;
+  const auto fast_beat = [](options& settings) { settings.cluster.heartbeat_interval = 300ms; };
+  start("server", fast_beat).add_keyed<adder>("adders");
+  cluster_node& client = start("client", fast_beat);
+  const steps adders = handle_of(client, "adders");
+  for (int step = 1; step <= 4; ++step) {
+    for (int index = 0; index < keys; ++index) {
+      EXPECT_FALSE(adders.for_key(std::to_string(index)).send(number_of(step)));
+      if (index != keys / 2) continue;
+      detail::core_of(client).find_module<cluster::cluster_module>().hub()->post(
+          {[](cluster::cluster_state& state) { state.links().disconnect("server"); }});
+    }
+    ASSERT_GT(ask(adders.for_key(std::to_string(keys - 1)), 0), 0);
+  }
+  for (int index = 0; index < keys; ++index)
+    ASSERT_EQ(ask(adders.for_key(std::to_string(index)), 0), 1234) << index;
+}
+
+TEST_F(linked_nodes, go_on_with_quick_sends_to_a_key_whose_handler_has_released_it) {
+  struct releaser : ladder {
+    number operator()(const number& next, call_context& context) {
+      if (next.value() >= 0) return ladder::operator()(next);
+      this_key(context).release();
+      climbed->wait();
+      return count;
+    }
+  };
+  constexpr int last_step = 20'000;
+  const auto climbed = std::make_shared<std::latch>(last_step);
+  start("server", [](options& settings) { settings.node.scheduler_threads = 4; })
+      .add_keyed<releaser>(
+          "ladders", {.service = {.workers = 4}},
+          [climbed](const std::string& /*key*/) { return releaser{{climbed.get()}}; });
+  const service<number, number> key = handle_of(start("client"), "ladders").for_key("a");
+  for (int step = 1; step <= last_step; ++step) {
+    if (step == last_step - 100) EXPECT_FALSE(key.send(number_of(-1)));
+    EXPECT_FALSE(key.send(number_of(step)));
+  }
+  EXPECT_EQ(ask(key, 0), last_step);
+}
+
 TEST_F(linked_nodes, let_no_call_overtake_the_invalidation_before_it) {
   std::atomic<int> runs = 0;
   service_options cached;
