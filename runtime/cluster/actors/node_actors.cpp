@@ -28,7 +28,7 @@ void node_actors::run_sends(send_series series, series_callback done) {
   };
   std::shared_ptr<const local_service> service =
       desired_->services.at(series.sends->call.service());
-  run_sends_of(std::move(service), std::move(series), std::move(on_actor));
+  run_sends_of(std::move(service), series, std::move(on_actor));
 }
 
 wire::Life node_actors::find_life(const std::string& service, const wire::Life& question,

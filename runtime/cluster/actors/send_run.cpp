@@ -127,7 +127,7 @@ void begin_sends(arrived_sends sends, series_callback done) {
 }
 
 // To decode a send is code of the program.
-void run_sends_of(std::shared_ptr<const local_service> service, send_series series,
+void run_sends_of(std::shared_ptr<const local_service> service, const send_series& series,
                   series_callback done) {
   ordered_jobs& arrivals = *service->arrivals;
   const received_sends& received = *series.sends;

@@ -35,7 +35,7 @@ struct arrived_sends {
 void begin_sends(arrived_sends sends, series_callback done);
 
 /// The same for any thread. See `local_actors::run_sends`.
-void run_sends_of(std::shared_ptr<const local_service> service, send_series series,
+void run_sends_of(std::shared_ptr<const local_service> service, const send_series& series,
                   series_callback done);
 
 }  // namespace troupe::cluster

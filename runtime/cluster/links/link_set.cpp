@@ -16,6 +16,7 @@ std::uint64_t take_count(std::atomic<std::uint64_t>& count) {
 
 }  // namespace
 
+// NOLINTNEXTLINE(bugprone-exception-escape): only if memory runs out
 link_set::~link_set() {
   home_->hub->routes.set({});
   for (const auto& [id, open] : links_) open->close();
@@ -93,6 +94,11 @@ void link_set::adopt_due(link& source, time_point last_deadline) {
   for (link_calls::open_call& open : source.calls().take_due(last_deadline)) adopt(std::move(open));
 }
 
+void link_set::serve_bundle(link& source, const wire::SendBundle& bundle) {
+  if (is_valid(bundle)) return source.bundles().serve_by_actor(bundle, *state_);
+  end(source.id(), {rejection::malformed, "a bundle has batches of whole sends, and nothing else"});
+}
+
 // Each frame may end the connection, or change which keys are admitted.
 void link_set::read(connection_id id) {
   const std::shared_ptr<link> source = find(id);
@@ -107,12 +113,8 @@ void link_set::read(connection_id id) {
       break;
     }
     if (frame.has_bundle() && !source->peer().empty()) {
-      if (is_valid(frame.bundle())) {
-        source->bundles().serve_by_actor(frame.bundle(), *state_);
-        continue;
-      }
-      end(id, {rejection::malformed, "a bundle has batches of whole sends, and nothing else"});
-      break;
+      serve_bundle(*source, frame.bundle());
+      continue;
     }
     if (frame.has_reply()) adopt(id, frame.reply().id());
     state_->links().received(id, std::move(frame));

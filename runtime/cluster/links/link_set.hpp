@@ -51,6 +51,7 @@ class link_set : public network {
   void end(connection_id id, const link::ending& reason);
 
  private:
+  void serve_bundle(link& source, const wire::SendBundle& bundle);
   void adopt(link_calls::open_call open);
   void adopt_due(link& source, time_point last_deadline);
   /// Changes with the members that a link can reach.
