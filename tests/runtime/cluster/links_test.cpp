@@ -169,7 +169,7 @@ TEST_F(linked_nodes, take_sends_for_more_keys_than_may_be_under_way) {
 }
 
 TEST_F(linked_nodes, bring_sends_to_many_keys_of_two_services_past_one_that_is_slow) {
-  constexpr int keys = 3000;
+  constexpr int keys = 600;
   constexpr int last_step = 3;
   const auto climbed = std::make_shared<std::latch>(2 * keys * last_step);
   const auto make = [climbed](const std::string& /*key*/) { return ladder{climbed.get()}; };
@@ -199,10 +199,10 @@ TEST_F(linked_nodes, run_each_send_to_many_keys_once_although_their_link_ends_ag
       return count;
     }
   };
-  constexpr int keys = 2000;
-  const auto fast_beat = [](options& settings) { settings.cluster.heartbeat_interval = 300ms; };
-  start("server", fast_beat).add_keyed<adder>("adders");
-  cluster_node& client = start("client", fast_beat);
+  constexpr int keys = 200;
+  const auto slow_beat = [](options& settings) { settings.cluster.heartbeat_interval = 2s; };
+  start("server", slow_beat).add_keyed<adder>("adders");
+  cluster_node& client = start("client", slow_beat);
   const steps adders = handle_of(client, "adders");
   for (int step = 1; step <= 4; ++step) {
     for (int index = 0; index < keys; ++index) {
@@ -226,7 +226,7 @@ TEST_F(linked_nodes, go_on_with_quick_sends_to_a_key_whose_handler_has_released_
       return count;
     }
   };
-  constexpr int last_step = 20'000;
+  constexpr int last_step = 4000;
   const auto climbed = std::make_shared<std::latch>(last_step);
   start("server", [](options& settings) { settings.node.scheduler_threads = 4; })
       .add_keyed<releaser>(

@@ -131,9 +131,9 @@ TEST_F(quick_calls, leave_a_small_request_to_a_handler_that_outlasts_their_calle
       "echoes", {}, [&](const std::string&) { return slow_echo{&late_value}; });
   const actor_ref<slow_echo> echo = echoes.for_key("only");
   ASSERT_TRUE(when_hot([&](call_context&) -> task<int> {
-    for (long value = 0; value < warm_calls; ++value) EXPECT_EQ(*co_await echo.call(value), value);
+    for (long value = 0; value < 1000; ++value) EXPECT_EQ(*co_await echo.call(value), value);
     std::ignore = co_await when_first(echo.call(-5L), echoes.for_key("other").call(1L));
-    co_return co_await warm_up(callee_);
+    co_return co_await callee_.call(7);  // It takes the memory of the ended call.
   }));
   ASSERT_TRUE(echo.call(1L, 10s));
   EXPECT_TRUE(late_value == -5 || late_value == 0) << late_value;
