@@ -16,8 +16,8 @@ LIMITS = {
     "calls": 0.6,
     "calls_keys": 0.65,
     "sends": 0.7,
-    "sends_key": 0.82,
-    "sends_keys": 3.0,
+    "sends_key": 0.75,
+    "sends_keys": 1.2,
 }
 WARM_UP_MESSAGES, MESSAGES, ROUNDS = 1000, 4000, 3
 SLOWDOWN = 30  # of the clock; the nodes still need their timers to join
