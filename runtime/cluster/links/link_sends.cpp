@@ -1,6 +1,7 @@
 #include "runtime/cluster/links/link_sends.hpp"
 
 #include <troupe/support/mix.hpp>
+#include <troupe/support/text.hpp>
 
 #include <ranges>
 
