@@ -21,7 +21,7 @@
 #include <thread>
 
 #include "bench/support/samples.hpp"
-#include "runtime/cluster/certificates.hpp"
+#include "runtime/cluster/transport/certificates.hpp"
 #include "runtime/net/endpoint.hpp"
 
 namespace troupe::bench {

@@ -1,12 +1,12 @@
 troupe_core_library(cluster
-  SOURCES failure_detector.cpp member_table.cpp membership.cpp split_ledger.cpp split_arbiter.cpp former_members.cpp
-          frame_stream.cpp dial_schedule.cpp handshake.cpp
-          link_stream.cpp link_table.cpp service_directory.cpp replies.cpp outgoing_calls.cpp incoming_calls.cpp keys/key_commits.cpp keys/timer_encoding.cpp
-          keys/memory_keys.cpp keys/stored_keys.cpp keys/key_troubles.cpp singleton.cpp service_loads.cpp member_choice.cpp
-          peer_clock.cpp wall_clock.cpp clock_vote.cpp keys/inherited_timers.cpp store_watch.cpp cluster_readiness.cpp
-          keys/key_claim.cpp keys/key_admission.cpp keys/key_orders.cpp keys/key_rows.cpp keys/key_outbox.cpp keys/deliveries.cpp keys/outbox_call.cpp keys/send_limits.cpp
-          keys/due_key_search.cpp keys/key_janitor.cpp keys/kept_requests.cpp keys/request_archive.cpp keys/request_lookup.cpp keys/send_history.cpp
-          keys/absences.cpp keys/return_check.cpp keys/key_fetches.cpp keys/key_handovers.cpp keys/timer_rules.cpp keys/recorded_watches.cpp
-          call_sequences.cpp call_invalidations.cpp call_retry_budget.cpp version_contents.cpp
-          piece_window.cpp outgoing_sends.cpp incoming_sends.cpp send_batch.cpp send_bundle.cpp batch_ledger.cpp watches/watch_table.cpp watches/watched_lives.cpp watches/notice_queue.cpp watches/watch_search.cpp
+  SOURCES membership/failure_detector.cpp membership/member_table.cpp membership/membership.cpp membership/split_ledger.cpp membership/split_arbiter.cpp membership/former_members.cpp
+          transport/frame_stream.cpp transport/dial_schedule.cpp transport/handshake.cpp
+          transport/link_stream.cpp transport/link_table.cpp membership/service_directory.cpp calls/replies.cpp calls/outgoing_calls.cpp calls/incoming_calls.cpp entities/key_commits.cpp entities/timer_encoding.cpp
+          entities/memory_keys.cpp entities/stored_keys.cpp entities/key_troubles.cpp entities/singleton.cpp calls/service_loads.cpp calls/member_choice.cpp
+          transport/peer_clock.cpp membership/wall_clock.cpp membership/clock_vote.cpp entities/inherited_timers.cpp membership/store_watch.cpp membership/cluster_readiness.cpp
+          entities/key_claim.cpp entities/key_admission.cpp entities/key_orders.cpp entities/key_rows.cpp entities/key_outbox.cpp entities/deliveries.cpp entities/outbox_call.cpp entities/send_limits.cpp
+          entities/due_key_search.cpp entities/key_janitor.cpp entities/kept_requests.cpp entities/request_archive.cpp entities/request_lookup.cpp entities/send_history.cpp
+          entities/absences.cpp entities/return_check.cpp entities/key_fetches.cpp entities/key_handovers.cpp entities/timer_rules.cpp entities/recorded_watches.cpp
+          calls/call_sequences.cpp calls/call_invalidations.cpp calls/call_retry_budget.cpp membership/version_contents.cpp
+          transport/piece_window.cpp calls/outgoing_sends.cpp calls/incoming_sends.cpp calls/send_batch.cpp calls/send_bundle.cpp calls/batch_ledger.cpp entities/watch_table.cpp entities/watched_lives.cpp entities/notice_queue.cpp entities/watch_search.cpp
   LIBRARIES troupe_core_resilience troupe_cluster_proto troupe_xxhash)

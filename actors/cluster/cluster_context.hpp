@@ -20,8 +20,8 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/cluster/split_ledger.hpp"
-#include "actors/cluster/wall_clock.hpp"
+#include "actors/cluster/membership/split_ledger.hpp"
+#include "actors/cluster/membership/wall_clock.hpp"
 #include "messages/cluster.pb.h"
 
 // What the decision classes of a cluster know of the world. A real node implements the three interfaces

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/cluster/outgoing_calls.hpp"
+#include "actors/cluster/calls/outgoing_calls.hpp"
 
 namespace troupe::cluster {
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "chaos/cluster/simulated_memory.hpp"
-#include "runtime/cluster/keys/store_requests.hpp"
+#include "runtime/cluster/entities/store_requests.hpp"
 #include "runtime/store/migrations.hpp"
 #include "runtime/store/sqlite.hpp"
 

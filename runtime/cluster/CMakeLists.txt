@@ -1,23 +1,23 @@
 # The decisions of a node about its cluster, which the simulator drives as well.
-troupe_library(troupe_cluster_state SOURCES cluster_state.cpp keys/store_requests.cpp keys/pending_queries.cpp keys/vacant_keys.cpp keys/old_requests.cpp keys/group_commit.cpp member_outliers.cpp
-          served_calls.cpp chunk_window.cpp failure_streak.cpp self_ejection.cpp member_marks.cpp split_row.cpp send_order.cpp
+troupe_library(troupe_cluster_state SOURCES cluster_state.cpp entities/store_requests.cpp entities/pending_queries.cpp entities/vacant_keys.cpp entities/old_requests.cpp entities/group_commit.cpp calls/member_outliers.cpp
+          calls/served_calls.cpp calls/chunk_window.cpp calls/failure_streak.cpp membership/self_ejection.cpp membership/member_marks.cpp membership/split_row.cpp calls/send_order.cpp
   LIBRARIES troupe_core_cluster troupe_store_core)
 target_link_libraries(troupe_cluster_state PRIVATE troupe_routing_core)
-troupe_library(troupe_cluster_tls SOURCES tls.cpp certificates.cpp cluster_secret.cpp secret_handshake.cpp socket_owner.cpp
+troupe_library(troupe_cluster_tls SOURCES transport/tls.cpp transport/certificates.cpp transport/cluster_secret.cpp transport/secret_handshake.cpp transport/socket_owner.cpp
   LIBRARIES troupe_core_cluster troupe_net)
 
 # The cluster as a module of a node, and its public interface.
 troupe_actor_library(troupe_cluster
-  SOURCES node_addresses.cpp member_file.cpp pending_call.cpp cluster_actor.cpp cluster_thread.cpp local_service.cpp cluster_hub.cpp
-          cluster_client.cpp cluster_metrics.cpp cluster_routes.cpp cluster_module.cpp cluster_api.cpp lease_slot.cpp
-          cluster_driver.cpp simulated_actor.cpp hop_spans.cpp keys/clustered_keys.cpp keys/node_memory.cpp keys/node_loaded_key.cpp actors/arrived_call.cpp actors/send_run.cpp actors/node_actors.cpp actors/cluster_watches.cpp ordered_jobs.cpp paced_tasks.cpp
-          links/link.cpp links/link_calls.cpp links/link_sends.cpp links/link_server.cpp links/bundle_server.cpp links/link_set.cpp links/link_thread.cpp links/route_table.cpp
-          links/socket_link.cpp links/socket_network.cpp
-          open_messages.cpp cluster_send.cpp keys/listing_route.cpp
-          quarantine/quarantine_table.cpp quarantine/node_quarantine.cpp quarantine/quarantine_routes.cpp keys/key_inspection.cpp
+  SOURCES membership/node_addresses.cpp membership/member_file.cpp calls/pending_call.cpp cluster_actor.cpp cluster_thread.cpp calls/local_service.cpp cluster_hub.cpp
+          calls/cluster_client.cpp cluster_metrics.cpp cluster_routes.cpp cluster_module.cpp cluster_api.cpp entities/lease_slot.cpp
+          cluster_driver.cpp simulated_actor.cpp calls/hop_spans.cpp entities/clustered_keys.cpp entities/node_memory.cpp entities/node_loaded_key.cpp calls/arrived_call.cpp calls/send_run.cpp entities/node_actors.cpp entities/cluster_watches.cpp calls/ordered_jobs.cpp entities/paced_tasks.cpp
+          transport/link.cpp calls/link_calls.cpp calls/link_sends.cpp calls/link_server.cpp calls/bundle_server.cpp transport/link_set.cpp transport/link_thread.cpp transport/route_table.cpp
+          transport/socket_link.cpp transport/socket_network.cpp
+          calls/open_messages.cpp calls/cluster_send.cpp entities/listing_route.cpp
+          quarantine/quarantine_table.cpp quarantine/node_quarantine.cpp quarantine/quarantine_routes.cpp entities/key_inspection.cpp
           topics/topic_api.cpp topics/topic_parts.cpp topics/topic_publisher.cpp topics/topic_subscription.cpp topics/stored_topic.cpp
-          keys/saved_state.cpp keys/carried_fields.cpp known_messages.cpp store_witness.cpp loss_reports.cpp
-          store_monitor.cpp keys/pending_orders.cpp keys/pending_routes.cpp keys/pending_privacy.cpp
+          entities/saved_state.cpp entities/carried_fields.cpp calls/known_messages.cpp membership/store_witness.cpp membership/loss_reports.cpp
+          membership/store_monitor.cpp entities/pending_orders.cpp entities/pending_routes.cpp entities/pending_privacy.cpp
   LIBRARIES troupe_store troupe_cluster_state troupe_cluster_tls CAF::io)
 target_compile_definitions(troupe_cluster PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 add_subdirectory(cli)

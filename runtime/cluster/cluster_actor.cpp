@@ -9,12 +9,12 @@
 
 #include <random>
 
+#include "runtime/cluster/calls/pending_call.hpp"
+#include "runtime/cluster/calls/postponed_jobs.hpp"
 #include "runtime/cluster/cluster_driver.hpp"
 #include "runtime/cluster/cluster_thread.hpp"
-#include "runtime/cluster/last_words.hpp"
-#include "runtime/cluster/links/socket_network.hpp"
-#include "runtime/cluster/pending_call.hpp"
-#include "runtime/cluster/postponed_jobs.hpp"
+#include "runtime/cluster/transport/last_words.hpp"
+#include "runtime/cluster/transport/socket_network.hpp"
 #include "runtime/node/scheduler.hpp"
 
 namespace troupe::cluster {

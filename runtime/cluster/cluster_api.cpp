@@ -5,9 +5,9 @@
 #include <troupe/process.hpp>
 #include <troupe/support/text.hpp>
 
-#include "runtime/cluster/cluster_client.hpp"
+#include "runtime/cluster/calls/cluster_client.hpp"
 #include "runtime/cluster/cluster_module.hpp"
-#include "runtime/cluster/keys/clustered_keys.hpp"
+#include "runtime/cluster/entities/clustered_keys.hpp"
 #include "runtime/service/keys/key_client.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_module.hpp"

@@ -5,13 +5,13 @@
 
 #include <utility>
 
-#include "actors/cluster/version_contents.hpp"
-#include "runtime/cluster/hop_spans.hpp"
-#include "runtime/cluster/keys/clustered_keys.hpp"
-#include "runtime/cluster/keys/node_memory.hpp"
-#include "runtime/cluster/keys/store_requests.hpp"
-#include "runtime/cluster/member_file.hpp"
-#include "runtime/cluster/store_location.hpp"
+#include "actors/cluster/membership/version_contents.hpp"
+#include "runtime/cluster/calls/hop_spans.hpp"
+#include "runtime/cluster/entities/clustered_keys.hpp"
+#include "runtime/cluster/entities/node_memory.hpp"
+#include "runtime/cluster/entities/store_requests.hpp"
+#include "runtime/cluster/membership/member_file.hpp"
+#include "runtime/cluster/membership/store_location.hpp"
 #include "runtime/node/scheduler.hpp"
 #include "runtime/service/keys/local_keys.hpp"
 #include "runtime/store/shared_state.hpp"

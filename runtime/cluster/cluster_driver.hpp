@@ -5,12 +5,12 @@
 #include <optional>
 #include <tuple>
 
-#include "runtime/cluster/actors/node_actors.hpp"
 #include "runtime/cluster/cluster_hub.hpp"
 #include "runtime/cluster/cluster_metrics.hpp"
-#include "runtime/cluster/keys/group_commit.hpp"
-#include "runtime/cluster/links/link_set.hpp"
-#include "runtime/cluster/self_ejection.hpp"
+#include "runtime/cluster/entities/group_commit.hpp"
+#include "runtime/cluster/entities/node_actors.hpp"
+#include "runtime/cluster/membership/self_ejection.hpp"
+#include "runtime/cluster/transport/link_set.hpp"
 
 namespace troupe::cluster {
 

@@ -2,7 +2,7 @@
 
 #include <troupe/support/text.hpp>
 
-#include "runtime/cluster/links/link.hpp"
+#include "runtime/cluster/transport/link.hpp"
 #include "runtime/service/calls/dispatcher.hpp"
 #include "runtime/store/shared_state.hpp"
 

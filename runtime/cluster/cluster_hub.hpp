@@ -6,16 +6,16 @@
 #include <map>
 #include <set>
 
-#include "runtime/cluster/actors/shared_count.hpp"
-#include "runtime/cluster/known_messages.hpp"
-#include "runtime/cluster/links/route_table.hpp"
-#include "runtime/cluster/local_service.hpp"
-#include "runtime/cluster/node_addresses.hpp"
-#include "runtime/cluster/open_messages.hpp"
-#include "runtime/cluster/paced_tasks.hpp"
+#include "runtime/cluster/calls/known_messages.hpp"
+#include "runtime/cluster/calls/local_service.hpp"
+#include "runtime/cluster/calls/open_messages.hpp"
+#include "runtime/cluster/entities/paced_tasks.hpp"
+#include "runtime/cluster/entities/shared_count.hpp"
+#include "runtime/cluster/membership/node_addresses.hpp"
 #include "runtime/cluster/quarantine/node_quarantine.hpp"
-#include "runtime/cluster/recycled.hpp"
-#include "runtime/cluster/tls.hpp"
+#include "runtime/cluster/transport/recycled.hpp"
+#include "runtime/cluster/transport/route_table.hpp"
+#include "runtime/cluster/transport/tls.hpp"
 #include "runtime/node/simulated_process.hpp"
 
 namespace troupe::cluster {

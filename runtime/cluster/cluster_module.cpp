@@ -3,17 +3,17 @@
 #include <troupe/module/configured_children.hpp>
 #include <troupe/support/text.hpp>
 
-#include "runtime/cluster/actors/cluster_watches.hpp"
+#include "runtime/cluster/calls/cluster_client.hpp"
 #include "runtime/cluster/cluster_actor.hpp"
-#include "runtime/cluster/cluster_client.hpp"
 #include "runtime/cluster/cluster_metrics.hpp"
 #include "runtime/cluster/cluster_routes.hpp"
-#include "runtime/cluster/cluster_secret.hpp"
 #include "runtime/cluster/cluster_thread.hpp"
-#include "runtime/cluster/keys/pending_privacy.hpp"
-#include "runtime/cluster/member_file.hpp"
+#include "runtime/cluster/entities/cluster_watches.hpp"
+#include "runtime/cluster/entities/pending_privacy.hpp"
+#include "runtime/cluster/membership/member_file.hpp"
+#include "runtime/cluster/membership/store_monitor.hpp"
 #include "runtime/cluster/simulated_actor.hpp"
-#include "runtime/cluster/store_monitor.hpp"
+#include "runtime/cluster/transport/cluster_secret.hpp"
 #include "runtime/service/calls/await_none.hpp"
 #include "runtime/service/calls/batch_job.hpp"
 #include "runtime/service/keys/key_client.hpp"

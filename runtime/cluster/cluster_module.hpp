@@ -3,7 +3,7 @@
 #include <troupe/cluster.hpp>
 
 #include "runtime/cluster/cluster_hub.hpp"
-#include "runtime/cluster/keys/key_inspection.hpp"
+#include "runtime/cluster/entities/key_inspection.hpp"
 #include "runtime/node/node_context.hpp"
 #include "runtime/shared/loaded_contents.hpp"
 

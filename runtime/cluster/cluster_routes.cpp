@@ -4,9 +4,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "runtime/cluster/keys/listing_route.hpp"
-#include "runtime/cluster/keys/pending_routes.hpp"
-#include "runtime/cluster/loss_reports.hpp"
+#include "runtime/cluster/entities/listing_route.hpp"
+#include "runtime/cluster/entities/pending_routes.hpp"
+#include "runtime/cluster/membership/loss_reports.hpp"
 #include "runtime/cluster/quarantine/quarantine_routes.hpp"
 
 namespace troupe::cluster {

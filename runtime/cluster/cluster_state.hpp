@@ -5,16 +5,16 @@
 #include <deque>
 #include <string>
 
-#include "actors/cluster/clock_vote.hpp"
-#include "actors/cluster/cluster_readiness.hpp"
-#include "actors/cluster/incoming_calls.hpp"
-#include "actors/cluster/link_stream.hpp"
-#include "actors/cluster/link_table.hpp"
-#include "actors/cluster/split_arbiter.hpp"
-#include "actors/cluster/watches/watch_table.hpp"
-#include "runtime/cluster/member_outliers.hpp"
-#include "runtime/cluster/send_order.hpp"
-#include "runtime/cluster/served_calls.hpp"
+#include "actors/cluster/calls/incoming_calls.hpp"
+#include "actors/cluster/entities/watch_table.hpp"
+#include "actors/cluster/membership/clock_vote.hpp"
+#include "actors/cluster/membership/cluster_readiness.hpp"
+#include "actors/cluster/membership/split_arbiter.hpp"
+#include "actors/cluster/transport/link_stream.hpp"
+#include "actors/cluster/transport/link_table.hpp"
+#include "runtime/cluster/calls/member_outliers.hpp"
+#include "runtime/cluster/calls/send_order.hpp"
+#include "runtime/cluster/calls/served_calls.hpp"
 
 namespace troupe::cluster {
 

@@ -4,7 +4,7 @@
 
 #include <string_view>
 
-// The partial indexes of `troupe_values` by which a cluster finds the work of its keys (actors/cluster/keys/key_rows.hpp).
+// The partial indexes of `troupe_values` by which a cluster finds the work of its keys (actors/cluster/entities/key_rows.hpp).
 // They change no result, so they have no version of the tables.
 //
 // Tags are indexed in one of two ways. The *value indexes* are on an expression of `value`; SQLite uses them, and so does

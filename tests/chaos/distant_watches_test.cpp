@@ -7,7 +7,7 @@
 #include <google/protobuf/wrappers.pb.h>
 #include <gtest/gtest.h>
 
-#include "runtime/cluster/actors/shared_count.hpp"
+#include "runtime/cluster/entities/shared_count.hpp"
 #include "tests/support/contains.hpp"
 
 namespace troupe::distant_watches {

@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/cluster/keys/recorded_watches.hpp"
+#include "actors/cluster/entities/recorded_watches.hpp"
 
 namespace troupe::stored_watches {
 namespace {

@@ -12,10 +12,11 @@ import sys
 
 PRODUCT = ("messages", "actors", "runtime", "chaos")
 # Each of these is compiled into the libraries of another folder, and counts as a part of it.
+CLUSTER_PARTS = ("membership", "transport", "calls", "entities")
 PARTS = {"runtime/grpc/server": "runtime/http",
-         **{f"actors/cluster/{part}": "actors/cluster" for part in ("keys", "watches")},
+         **{f"actors/cluster/{part}": "actors/cluster" for part in CLUSTER_PARTS},
          **{f"runtime/service/{part}": "runtime/service" for part in ("calls", "keys", "policies", "process", "worker")},
-         **{f"runtime/cluster/{part}": "runtime/cluster" for part in ("actors", "keys", "links", "topics", "quarantine")}}
+         **{f"runtime/cluster/{part}": "runtime/cluster" for part in (*CLUSTER_PARTS, "topics", "quarantine")}}
 
 
 def tags(root, paths):

@@ -5,11 +5,11 @@
 #include <poll.h>
 
 #include <troupe/support/clean_lines.hpp>
-#include "actors/cluster/member_table.hpp"
+#include "actors/cluster/membership/member_table.hpp"
 #include "runtime/cli/command_line.hpp"
-#include "runtime/cluster/certificates.hpp"
 #include "runtime/cluster/cli/pending_commands.hpp"
 #include "runtime/cluster/cli/quarantine_command.hpp"
+#include "runtime/cluster/transport/certificates.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::cli {

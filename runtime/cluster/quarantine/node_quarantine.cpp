@@ -7,7 +7,7 @@
 
 #include <sstream>
 
-#include "actors/cluster/service_directory.hpp"
+#include "actors/cluster/membership/service_directory.hpp"
 #include "messages/failure_rules.hpp"
 #include "runtime/node/simulated_process.hpp"
 #include "runtime/service/calls/keyed_work.hpp"

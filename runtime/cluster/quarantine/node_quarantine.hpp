@@ -6,7 +6,7 @@
 #include <map>
 #include <mutex>
 
-#include "actors/cluster/wall_clock.hpp"
+#include "actors/cluster/membership/wall_clock.hpp"
 #include "runtime/cluster/quarantine/quarantine_table.hpp"
 #include "runtime/service/service_host.hpp"
 #include "runtime/service/worker/request_screen.hpp"

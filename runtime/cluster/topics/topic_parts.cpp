@@ -7,7 +7,7 @@
 #include <array>
 #include <bit>
 
-#include "runtime/cluster/cluster_client.hpp"
+#include "runtime/cluster/calls/cluster_client.hpp"
 
 namespace troupe::cluster {
 namespace {

@@ -1,4 +1,4 @@
-#include "actors/cluster/call_retry_budget.hpp"
+#include "actors/cluster/calls/call_retry_budget.hpp"
 
 #include <gtest/gtest.h>
 

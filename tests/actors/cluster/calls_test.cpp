@@ -1,5 +1,5 @@
-#include "actors/cluster/outgoing_calls.hpp"
-#include "actors/cluster/version_contents.hpp"
+#include "actors/cluster/calls/outgoing_calls.hpp"
+#include "actors/cluster/membership/version_contents.hpp"
 #include "tests/actors/cluster/cluster_fixture.hpp"
 
 namespace troupe::cluster {

@@ -1,4 +1,4 @@
-#include "actors/cluster/clock_vote.hpp"
+#include "actors/cluster/membership/clock_vote.hpp"
 
 #include <gtest/gtest.h>
 

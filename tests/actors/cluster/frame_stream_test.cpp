@@ -1,4 +1,4 @@
-#include "actors/cluster/frame_stream.hpp"
+#include "actors/cluster/transport/frame_stream.hpp"
 
 #include <gtest/gtest.h>
 

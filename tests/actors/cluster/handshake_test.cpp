@@ -1,6 +1,6 @@
 // Which releases may be members of one cluster, and what this one sends so that 0.7.0 can be.
 
-#include "actors/cluster/handshake.hpp"
+#include "actors/cluster/transport/handshake.hpp"
 
 #include "tests/actors/cluster/cluster_fixture.hpp"
 

@@ -1,7 +1,7 @@
 #include <xxhash.h>
 
-#include "actors/cluster/keys/kept_requests.hpp"
-#include "actors/cluster/keys/send_history.hpp"
+#include "actors/cluster/entities/kept_requests.hpp"
+#include "actors/cluster/entities/send_history.hpp"
 #include "tests/actors/cluster/cluster_fixture.hpp"
 
 namespace troupe::cluster {

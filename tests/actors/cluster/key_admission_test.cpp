@@ -1,4 +1,4 @@
-#include "actors/cluster/keys/key_admission.hpp"
+#include "actors/cluster/entities/key_admission.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 #include <deque>
 
-#include "actors/cluster/incoming_calls.hpp"
-#include "actors/cluster/keys/send_limits.hpp"
+#include "actors/cluster/calls/incoming_calls.hpp"
+#include "actors/cluster/entities/send_limits.hpp"
 #include "tests/actors/cluster/cluster_fixture.hpp"
 
 namespace troupe::cluster {

@@ -1,4 +1,4 @@
-#include "actors/cluster/link_stream.hpp"
+#include "actors/cluster/transport/link_stream.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "actors/cluster/link_table.hpp"
+#include "actors/cluster/transport/link_table.hpp"
 
 #include "tests/actors/cluster/cluster_fixture.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/cluster/outgoing_sends.hpp"
+#include "actors/cluster/calls/outgoing_sends.hpp"
 
 #include "tests/actors/cluster/cluster_fixture.hpp"
 

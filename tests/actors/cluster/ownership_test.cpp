@@ -1,4 +1,4 @@
-#include "actors/cluster/incoming_calls.hpp"
+#include "actors/cluster/calls/incoming_calls.hpp"
 #include "tests/actors/cluster/cluster_fixture.hpp"
 
 namespace troupe::cluster {

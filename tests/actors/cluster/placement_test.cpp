@@ -1,5 +1,5 @@
-#include "actors/cluster/cluster_readiness.hpp"
-#include "actors/cluster/store_watch.hpp"
+#include "actors/cluster/membership/cluster_readiness.hpp"
+#include "actors/cluster/membership/store_watch.hpp"
 #include "tests/actors/cluster/cluster_fixture.hpp"
 
 namespace troupe::cluster {

@@ -1,6 +1,6 @@
 // What a node tells its operators, and the limits of what it takes from others.
 
-#include "actors/cluster/handshake.hpp"
+#include "actors/cluster/transport/handshake.hpp"
 #include "tests/actors/cluster/cluster_fixture.hpp"
 
 namespace troupe::cluster {

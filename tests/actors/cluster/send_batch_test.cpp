@@ -1,4 +1,4 @@
-#include "actors/cluster/send_batch.hpp"
+#include "actors/cluster/calls/send_batch.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "actors/cluster/send_bundle.hpp"
+#include "actors/cluster/calls/send_bundle.hpp"
 
 #include <gtest/gtest.h>
 
@@ -11,9 +11,9 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/cluster/batch_ledger.hpp"
-#include "actors/cluster/outgoing_sends.hpp"
-#include "actors/cluster/peer_clock.hpp"
+#include "actors/cluster/calls/batch_ledger.hpp"
+#include "actors/cluster/calls/outgoing_sends.hpp"
+#include "actors/cluster/transport/peer_clock.hpp"
 
 namespace troupe::cluster {
 namespace {

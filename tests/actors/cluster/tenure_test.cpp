@@ -12,11 +12,11 @@
 #include <tuple>
 #include <utility>
 
+#include "actors/cluster/calls/open_call.hpp"
 #include "actors/cluster/cluster_context.hpp"
-#include "actors/cluster/cluster_readiness.hpp"
-#include "actors/cluster/former_members.hpp"
-#include "actors/cluster/open_call.hpp"
-#include "actors/cluster/split_ledger.hpp"
+#include "actors/cluster/membership/cluster_readiness.hpp"
+#include "actors/cluster/membership/former_members.hpp"
+#include "actors/cluster/membership/split_ledger.hpp"
 #include "chaos/cluster/key_succession.hpp"
 #include "chaos/cluster/simulated_cluster.hpp"
 #include "chaos/cluster/simulated_member.hpp"

@@ -1,8 +1,8 @@
-#include "actors/cluster/keys/timer_rules.hpp"
+#include "actors/cluster/entities/timer_rules.hpp"
 
 #include <gtest/gtest.h>
 
-#include "actors/cluster/keys/key_rows.hpp"
+#include "actors/cluster/entities/key_rows.hpp"
 
 namespace troupe::cluster {
 namespace {

@@ -8,7 +8,7 @@
 #include <fstream>
 #include <future>
 
-#include "runtime/cluster/certificates.hpp"
+#include "runtime/cluster/transport/certificates.hpp"
 #include "tests/runtime/bridge/numbered_sends.hpp"
 #include "tests/runtime/bridge/order.hpp"
 #include "tests/runtime/bridge/plain_node.hpp"

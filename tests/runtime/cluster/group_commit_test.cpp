@@ -1,4 +1,4 @@
-#include "runtime/cluster/keys/group_commit.hpp"
+#include "runtime/cluster/entities/group_commit.hpp"
 
 #include <troupe/cluster.hpp>
 
@@ -6,7 +6,7 @@
 
 #include <future>
 
-#include "runtime/cluster/keys/store_requests.hpp"
+#include "runtime/cluster/entities/store_requests.hpp"
 #include "runtime/store/leases.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 

@@ -1,10 +1,10 @@
-#include "actors/cluster/keys/key_rows.hpp"
+#include "actors/cluster/entities/key_rows.hpp"
 
-#include "actors/cluster/keys/kept_requests.hpp"
-#include "actors/cluster/keys/key_outbox.hpp"
-#include "actors/cluster/keys/outbox_call.hpp"
-#include "runtime/cluster/keys/pending_queries.hpp"
-#include "runtime/cluster/keys/store_requests.hpp"
+#include "actors/cluster/entities/kept_requests.hpp"
+#include "actors/cluster/entities/key_outbox.hpp"
+#include "actors/cluster/entities/outbox_call.hpp"
+#include "runtime/cluster/entities/pending_queries.hpp"
+#include "runtime/cluster/entities/store_requests.hpp"
 #include "runtime/store/key_indexes.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 

@@ -5,10 +5,10 @@
 
 #include <fstream>
 
-#include "runtime/cluster/certificates.hpp"
+#include "runtime/cluster/calls/hop_spans.hpp"
 #include "runtime/cluster/cluster_metrics.hpp"
-#include "runtime/cluster/hop_spans.hpp"
-#include "runtime/cluster/node_addresses.hpp"
+#include "runtime/cluster/membership/node_addresses.hpp"
+#include "runtime/cluster/transport/certificates.hpp"
 #include "runtime/telemetry/metrics.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/temporary_folder.hpp"

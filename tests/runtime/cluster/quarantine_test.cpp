@@ -10,8 +10,8 @@
 
 #include <fstream>
 
-#include "runtime/cluster/certificates.hpp"
 #include "runtime/cluster/cluster_module.hpp"
+#include "runtime/cluster/transport/certificates.hpp"
 #include "tests/support/temporary_folder.hpp"
 
 namespace troupe::cluster::quarantine_tests {

@@ -27,14 +27,14 @@
 #include <utility>
 #include <vector>
 
-#include "actors/cluster/former_members.hpp"
+#include "actors/cluster/membership/former_members.hpp"
 #include "messages/cluster.pb.h"
-#include "runtime/cluster/cluster_secret.hpp"
-#include "runtime/cluster/member_file.hpp"
-#include "runtime/cluster/node_addresses.hpp"
-#include "runtime/cluster/secret_handshake.hpp"
-#include "runtime/cluster/socket_owner.hpp"
-#include "runtime/cluster/store_location.hpp"
+#include "runtime/cluster/membership/member_file.hpp"
+#include "runtime/cluster/membership/node_addresses.hpp"
+#include "runtime/cluster/membership/store_location.hpp"
+#include "runtime/cluster/transport/cluster_secret.hpp"
+#include "runtime/cluster/transport/secret_handshake.hpp"
+#include "runtime/cluster/transport/socket_owner.hpp"
 #include "runtime/net/endpoint.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/free_port.hpp"

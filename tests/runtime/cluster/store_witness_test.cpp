@@ -1,4 +1,4 @@
-#include "runtime/cluster/store_witness.hpp"
+#include "runtime/cluster/membership/store_witness.hpp"
 
 #include "tests/runtime/store/store_fixture.hpp"
 

@@ -1,11 +1,11 @@
-#include "runtime/cluster/tls.hpp"
+#include "runtime/cluster/transport/tls.hpp"
 
 #include <gtest/gtest.h>
 
 #include <fstream>
 
-#include "runtime/cluster/certificates.hpp"
-#include "runtime/cluster/node_addresses.hpp"
+#include "runtime/cluster/membership/node_addresses.hpp"
+#include "runtime/cluster/transport/certificates.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/temporary_folder.hpp"
 

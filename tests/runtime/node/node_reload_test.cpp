@@ -1,7 +1,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "runtime/cluster/certificates.hpp"
+#include "runtime/cluster/transport/certificates.hpp"
 #include "tests/runtime/node/scripted_node.hpp"
 #include "tests/support/temporary_folder.hpp"
 

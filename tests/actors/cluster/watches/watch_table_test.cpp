@@ -1,6 +1,6 @@
-#include "actors/cluster/watches/watch_table.hpp"
+#include "actors/cluster/entities/watch_table.hpp"
 
-#include "actors/cluster/watches/watched_lives.hpp"
+#include "actors/cluster/entities/watched_lives.hpp"
 #include "tests/actors/cluster/cluster_fixture.hpp"
 
 namespace troupe::cluster {
