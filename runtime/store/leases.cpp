@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <tuple>
 
 namespace troupe::store {
@@ -22,7 +23,7 @@ void require_owner(const sql_rows& changed, const std::string& name) {
 }
 
 // Both return the rows of an INSERT, and add its parameters.
-std::string as_value_list(const std::vector<leased_value>& values, dialect language,
+std::string as_value_list(std::span<const leased_value> values, dialect language,
                           std::vector<sql_value>& parameters) {
   std::string list = "VALUES ";
   parameters.reserve(parameters.size() + 4 * values.size());
@@ -98,8 +99,10 @@ void upsert_values(sql_connection& connection, std::vector<leased_value> values,
                    in_transaction shared) {
   constexpr std::size_t max_listed_values = 4;  // They may be large, and an array copies them.
   // All nodes lock rows in the same order, so that they cannot deadlock.
-  std::ranges::sort(values, {},
-                    [](const leased_value& row) { return std::tie(row.term.name, row.key); });
+  if (connection.language() == dialect::postgresql) {
+    std::ranges::sort(values, {},
+                      [](const leased_value& row) { return std::tie(row.term.name, row.key); });
+  }
   const bool uses_arrays =
       connection.language() == dialect::postgresql && values.size() > max_listed_values;
   statement += "INSERT INTO troupe_values (lease, key, value, fencing) ";
@@ -109,6 +112,34 @@ void upsert_values(sql_connection& connection, std::vector<leased_value> values,
   statement +=
       " ON CONFLICT (lease, key) DO UPDATE SET value = excluded.value, fencing = excluded.fencing";
   connection.execute_list(statement, parameters);
+}
+
+// SQLite keeps a compiled statement for each size, so it gets only a few.
+std::size_t size_of_statement(const sql_connection& connection, std::size_t values) {
+  constexpr std::size_t max_exact = 4;
+  if (connection.language() != dialect::sqlite) return std::min(values, 8000UZ);
+  return values <= max_exact ? values : std::bit_floor(std::min(values, 128UZ));
+}
+
+// For SQLite, where an upsert runs both triggers of the fence. Returns whether all values had their rows.
+bool update_values(sql_connection& connection, std::span<const leased_value> values) {
+  std::vector<sql_value> parameters;
+  const std::string list = as_value_list(values, dialect::sqlite, parameters);
+  connection.execute_list(
+      concat({"UPDATE troupe_values SET value = fresh.column3, fencing = fresh.column4 FROM (", list,
+              ") AS fresh WHERE lease = fresh.column1 AND key = fresh.column2"}),
+      parameters);
+  return connection.select<std::uint64_t>("SELECT changes()").at(0) == values.size();
+}
+
+// It needs a transaction.
+void write_in_parts(sql_connection& connection, std::span<leased_value> values, bool updates) {
+  while (!values.empty()) {
+    const std::span<leased_value> part = values.first(size_of_statement(connection, values.size()));
+    values = values.subspan(part.size());
+    if (!updates || !update_values(connection, part))
+      write_leased_values(connection, {std::move_iterator(part.begin()), std::move_iterator(part.end())});
+  }
 }
 
 constexpr std::string_view floor_of_leases =
@@ -170,9 +201,9 @@ void write_leased_values(sql_connection& connection, std::vector<leased_value> v
 // No trigger checks a deletion, but that of the written values undoes it.
 void replace_values(sql_connection& connection, const std::vector<std::string>& deleted,
                     std::vector<leased_value> values) {
-  // Of one statement. SQLite keeps each size compiled.
-  const std::ptrdiff_t max_values = connection.language() == dialect::sqlite ? 128 : 8000;
-  const bool is_small = std::ssize(values) <= max_values;
+  constexpr std::size_t min_updates = 8;
+  const bool may_update = connection.language() == dialect::sqlite && values.size() >= min_updates;
+  const bool is_small = !may_update && size_of_statement(connection, values.size()) == values.size();
   if (is_small && deleted.empty())
     return upsert_values(connection, std::move(values), {}, {}, in_transaction::no);
   std::vector<sql_value> parameters{values.at(0).term.name};
@@ -185,10 +216,10 @@ void replace_values(sql_connection& connection, const std::vector<std::string>& 
                          in_transaction::no);
   try {
     connection.exclusive_transaction([&] {
-      for (auto first = values.begin(); first != values.end();) {
-        const auto end = first + std::min(max_values, values.end() - first);
-        write_leased_values(connection, {std::exchange(first, end), end});
-      }
+      const auto absent = may_update ? std::ranges::partition(values, &leased_value::is_present).begin()
+                                     : values.begin();
+      write_in_parts(connection, {values.begin(), absent}, true);
+      write_in_parts(connection, {absent, values.end()}, false);
       if (!deleted.empty()) connection.execute_list(deletion, parameters);
     });
   } catch (const sql_error& failure) {

@@ -21,6 +21,7 @@ struct leased_value {
   lease_term term;
   std::string key;
   blob value;
+  bool is_present = false;  // It probably has a row. Only the speed rests on that.
 };
 
 /// Returns a new fencing number, also if `owner` has the lease already. With the time 0, anybody may take
