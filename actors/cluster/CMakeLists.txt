@@ -8,5 +8,5 @@ troupe_core_library(cluster
           entities/due_key_search.cpp entities/key_janitor.cpp entities/kept_requests.cpp entities/request_archive.cpp entities/request_lookup.cpp entities/send_history.cpp
           entities/absences.cpp entities/return_check.cpp entities/key_fetches.cpp entities/key_handovers.cpp entities/timer_rules.cpp entities/recorded_watches.cpp
           calls/call_sequences.cpp calls/call_invalidations.cpp calls/call_retry_budget.cpp membership/version_contents.cpp
-          transport/piece_window.cpp calls/outgoing_sends.cpp calls/incoming_sends.cpp calls/send_batch.cpp calls/send_bundle.cpp calls/batch_ledger.cpp entities/watch_table.cpp entities/watched_lives.cpp entities/notice_queue.cpp entities/watch_search.cpp
+          transport/piece_window.cpp calls/outgoing_sends.cpp calls/incoming_sends.cpp calls/send_batch.cpp calls/send_stream.cpp calls/stream_ledger.cpp calls/batch_ledger.cpp entities/watch_table.cpp entities/watched_lives.cpp entities/notice_queue.cpp entities/watch_search.cpp
   LIBRARIES troupe_core_resilience troupe_cluster_proto troupe_xxhash)

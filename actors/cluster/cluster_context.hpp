@@ -58,7 +58,6 @@ class network : public interface {
 
 using detail::key_state;
 class key_memory;
-class batch_ledger;
 class call_slots;
 
 /// Gets the chunks of a streamed response in their order, and calls `taken` once for each.
@@ -100,13 +99,19 @@ class local_actors : public interface {
   virtual void call(arriving_call&& arriving, std::function<void(wire::Reply&&)> done) = 0;
   /// Each send begins when the last has ended or released its key. It also takes a stateless service.
   virtual void run_sends(send_series series, series_callback done) = 0;
+  /// Executes SETTLE_STREAM.
+  [[nodiscard]] virtual wire::Reply settle_stream(const wire::StreamQuestion& /*question*/) {
+    return {};
+  }
+  /// Whether sends of streams wait or run on this node, or their outcomes have yet to leave.
+  [[nodiscard]] virtual bool serves_streams() const { return false; }
 
   /// Answers a question about an actor that is on this node if it lives. One without a life gets `new_life`, unless that is 0.
   [[nodiscard]] virtual wire::Life find_life(const std::string& service, const wire::Life& question,
                                              std::uint64_t new_life) = 0;
   /// This node was declared down.
   virtual void end_spawned() = 0;
-  /// See `open_messages::end_round` and `has_sends_before`.
+  /// See `send_order::end_round` and `has_sends_before`.
   [[nodiscard]] virtual std::uint64_t end_round_of_sends() { return 0; }
   [[nodiscard]] virtual bool has_open_sends(const wire::Life::OpenSends& /*question*/) const {
     return false;
@@ -163,6 +168,13 @@ class local_services : public interface {
 /// Values under the lease of a key, by their names.
 using key_rows = std::map<std::string, std::string>;
 
+/// Which of its usual rows a key has in the store.
+struct present_rows {
+  bool state = false;
+  bool timers = false;
+  bool requests = false;
+};
+
 struct store_request {
   enum class action : std::uint8_t {
     identify,  // returns the id of the database as the value, and what it knows of the time
@@ -190,6 +202,7 @@ struct store_request {
   bool keeps_state = false;                // `write_key` leaves it as it is
   std::vector<std::string> names = {};     // of rows; a write deletes them
   bool erases_letters = false;             // with `erase_key`
+  present_rows present = {};               // before a write; only its speed rests on that
   std::int64_t time_ms = 0;
   std::uint64_t generation = 0;                   // see `store_watch`, which sets it
   std::shared_ptr<const split_claim> split = {};  // for `decide_split`
@@ -309,7 +322,6 @@ struct cluster_context {
   // For the calls of this node, and for those that it serves. Null if nobody else takes slots.
   std::shared_ptr<call_slots> sent_slots = {};
   std::shared_ptr<call_slots> served_slots = {};
-  std::shared_ptr<batch_ledger> batches = {};  // likewise
 
   void count(event kind, std::uint64_t times = 1) {
     counters.events[static_cast<std::size_t>(kind)] += times;

@@ -161,9 +161,10 @@ void simulated_member::read(std::uint64_t socket, std::string_view bytes) {
   if (streams_.contains(socket)) streams_.at(socket).receive(bytes, world_.events.now());
   while (streams_.contains(socket)) {
     cluster::wire::Frame frame;
-    const auto next = streams_.at(socket).next();
+    auto next = streams_.at(socket).next();
     if (next && !*next) return flush(socket);
-    if (const error problem = next ? cluster::link_stream::parse(**next, frame) : next.error())
+    if (const error problem =
+            next ? cluster::link_stream::parse(**std::move(next), frame) : next.error())
       return state_.links().reject(socket, cluster::objection_to(problem));
     streams_.at(socket).accept(frame);
     state_.links().received(socket, std::move(frame));

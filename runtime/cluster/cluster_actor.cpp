@@ -36,7 +36,7 @@ class broker_state {
 
   caf::behavior make_behavior() {
     using namespace caf::io;
-    if (hub_->addresses.listen) last_words_.emplace(self_, cluster_thread::loop_of(self_.system()));
+    if (hub_->setup().addresses.listen) last_words_.emplace(self_, cluster_thread::loop_of(self_.system()));
     run([](cluster_state&) {});
     return {
         [this](const cluster_task& task) { run(task.run); },
@@ -54,7 +54,7 @@ class broker_state {
   [[nodiscard]] time_point now() const { return self_.clock().now(); }
 
   void announce_crash(const std::string& blame) {
-    if (const auto entry = hub_->quarantine->read_blame(blame)) driver_.announce(*entry);
+    if (const auto entry = hub_->quarantine()->read_blame(blame)) driver_.announce(*entry);
     last_words_->end_process();
   }
 

@@ -33,8 +33,8 @@ const std::shared_ptr<cluster::cluster_hub>& running_hub(const cluster::cluster_
 
 std::shared_ptr<cluster::lease_slot> make_slot(const std::string& name,
                                                const cluster::cluster_hub& hub) {
-  return std::make_shared<cluster::lease_slot>(name, hub.store,
-                                               [host = hub.host] { return host->now(); });
+  return std::make_shared<cluster::lease_slot>(name, hub.store(),
+                                               [host = hub.host()] { return host->now(); });
 }
 
 detail::service_definition as_runners(detail::service_definition definition,
@@ -55,7 +55,7 @@ cluster::local_service add_runners(cluster::cluster_module& module,
   const auto name = definition.name;
   const auto front =
       module.services().implementation()->add_service(as_runners(std::move(definition), codecs));
-  auto added = *module.hub()->desired.get()->services.at(name);
+  auto added = *module.hub()->desired()->services.at(name);
   using target = cluster::cluster_client::target;
   const auto own = std::make_shared<cluster::cluster_client>(
       std::make_shared<target>(target{.hub = module.hub(),
@@ -75,8 +75,8 @@ cluster::local_service add_runners(cluster::cluster_module& module,
 // Until the cluster's actor has opened the keys, messages go through it, and a whole burst would follow the first of them.
 void await_open_keys(const cluster::cluster_hub& hub) {
   const auto has_run = std::make_shared<awaited_value<bool>>();
-  if (!hub.simulated && hub.post({[has_run](cluster::cluster_state&) { has_run->set(true); }}))
-    std::ignore = has_run->wait_until(hub.host->now() + std::chrono::milliseconds(100));
+  if (!hub.setup().simulated && hub.post({[has_run](cluster::cluster_state&) { has_run->set(true); }}))
+    std::ignore = has_run->wait_until(hub.now() + std::chrono::milliseconds(100));
 }
 
 class installing_module final : public node_module {
@@ -119,7 +119,7 @@ std::shared_ptr<detail::service_client> cluster_handle::make_client(
     const std::string& name, detail::service_codecs codecs, const call_options& calls) const {
   if (is_worker_process()) return detail::client_across_border(name, codecs);
   const auto& hub = running_hub(module_);
-  const auto desired = hub->desired.get();
+  const auto desired = hub->desired();
   const auto* local = desired->find(name);
   if ((calls.cancels_if_local || !calls.member.empty()) && !codecs.is_serializable()) {
     throw std::invalid_argument(
@@ -157,15 +157,15 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
   if (is_worker_process()) return;
   auto& hub = *running_hub(module_);
   const auto shared = std::make_shared<cluster::clustered_keys>(
-      hub.settings,
-      [known = hub.messages_of_members, name, type = codecs.request](const std::string& bytes) {
+      hub.settings(),
+      [known = hub.messages_of_members(), name, type = codecs.request](const std::string& bytes) {
         return known->decode_request(name, type, bytes);
       },
       settings.give_up_after);
   if (settings.recovery == key_recovery::store)
-    hub.store.implementation()->require_own(store::data_kind::lease, name);
+    hub.store().implementation()->require_own(store::data_kind::lease, name);
   // About as many as may wait for a key from other nodes, and some more, which take no slots.
-  const std::size_t max_ahead = std::size_t{hub.settings.max_calls} * 15 / 32;
+  const std::size_t max_ahead = std::size_t{hub.settings().max_calls} * 15 / 32;
   auto added = add_runners(
       module_,
       detail::define_keys(name, codecs,
@@ -209,7 +209,7 @@ void cluster_handle::add_version_of_keys(const std::string& name, const std::str
                                          detail::keyed_factory make,
                                          const detail::keyed_class& worker) {
   if (is_worker_process()) return;
-  const auto desired = running_hub(module_)->desired.get();
+  const auto desired = running_hub(module_)->desired();
   const cluster::local_service* first = desired->find(name);
   if (first == nullptr || !cluster::is_keyed(first->offer))
     throw std::invalid_argument(concat({"there is no keyed service '", name, "'; add it first"}));
@@ -229,7 +229,7 @@ void cluster_handle::add_singleton_service(const std::string& name, service_opti
                                            detail::singleton_factory make) {
   if (is_worker_process()) return;
   auto& hub = *running_hub(module_);
-  hub.store.implementation()->require_own(store::data_kind::lease, name);
+  hub.store().implementation()->require_own(store::data_kind::lease, name);
   const auto slot = make_slot(name, hub);
   const auto make_runner = [make = std::move(make), slot](worker_context&) {
     return cluster::make_singleton_runner(make, slot);
@@ -256,14 +256,14 @@ void cluster_handle::every_in_cluster(time_limit interval, const std::string& na
   if (is_worker_process()) return;
   const duration period = interval.value;
   auto& hub = *running_hub(module_);
-  hub.store.implementation()->require_own(store::data_kind::lease, name);
+  hub.store().implementation()->require_own(store::data_kind::lease, name);
   const auto slot = make_slot(name, hub);
   // Each run takes a second lease that lasts for the period, so the database decides when the next is due.
   // An attempt whose response was lost is repeated under the same owner, which the database allows.
   const auto period_lease =
       concat({name, ":every-", std::to_string(period / std::chrono::milliseconds(1)), "ms"});
-  auto run_if_due = [period, period_lease, slot, shared = hub.store, host = hub.host,
-                     task = std::move(task), due = hub.host->now()]() mutable {
+  auto run_if_due = [period, period_lease, slot, shared = hub.store(), host = hub.host(),
+                     task = std::move(task), due = hub.now()]() mutable {
     const auto held = host->now() < due ? nullptr : slot->borrow();
     if (!held) return;
     const auto run_id = concat(
@@ -281,13 +281,13 @@ void cluster_handle::every_in_cluster(time_limit interval, const std::string& na
   hub.offer(std::move(added));
 }
 
-cluster_view cluster_handle::view() const { return *module_.hub()->view->get(); }
+cluster_view cluster_handle::view() const { return *module_.hub()->view(); }
 
 bool cluster_handle::wait_until(const std::function<bool(const cluster_view&)>& condition,
                                 time_limit max_time) const {
   if (is_worker_process()) return true;  // The node has waited, and gone on to the `add`.
   const auto& hub = *module_.hub();
-  return hub.wait_for_view(detail::deadline_after(hub.host->now(), max_time), condition);
+  return hub.wait_for_view(detail::deadline_after(hub.now(), max_time), condition);
 }
 
 void cluster_handle::drain() {
@@ -303,9 +303,9 @@ void cluster_handle::resume() {
 
 durable_store cluster_handle::store() const {
   auto& hub = *module_.hub();
-  if (!hub.desired.get()->uses_store)
+  if (!hub.desired()->uses_store)
     hub.change_desired([](cluster::desired_state& desired) { desired.uses_store = true; });
-  return hub.store;
+  return hub.store();
 }
 
 }  // namespace troupe

@@ -19,18 +19,6 @@
 namespace troupe::cluster {
 namespace {
 
-std::set<std::string> lone_services_in(const cluster_view& view) {
-  std::map<std::string_view, int> members;
-  for (const cluster_member& shown : view.members) {
-    for (const std::string& service : shown.services) ++members[service];
-  }
-  std::set<std::string> lone;
-  for (const auto& [service, count] : members) {
-    if (count == 1) lone.emplace(service);
-  }
-  return lone;
-}
-
 wire::Offer with_contents(wire::Offer offer, const desired_state& desired) {
   if (const auto own = desired.contents.find(offer.service()); own != desired.contents.end())
     offer.mutable_contents()->Assign(own->second.begin(), own->second.end());
@@ -80,26 +68,25 @@ cluster_driver::cluster_driver(dependencies deps)
       key_claims_({.commit = std::bind_front(&cluster_driver::commit_group, this),
                    .now = [this] { return state_.context().now; },
                    .max_stalled = [this] { return max_stalled_commits(key_writes_); }}),
-      state_({.settings = hub_->settings,
+      state_({.settings = hub_->settings(),
               .peers = deps.peers,
               .services = *this,
               .store = *this,
-              .log = hub_->log,
+              .log = hub_->log(),
               .random = rng(deps.seed),
               .now = deps.now,
-              .clock = wall_clock(hub_->system_clock_offset()),
+              .clock = wall_clock(hub_->setup().system_clock_offset()),
               .sent_slots = links_.home()->sent_slots,
-              .served_slots = links_.home()->served_slots,
-              .batches = links_.home()->batches},
-             hub_->identity),
-      owner_(concat(
-          {hub_->identity.name, "#", hex_number(state_.members().self().record.node_id())})) {
+              .served_slots = links_.home()->served_slots},
+             hub_->setup().identity, hub_->order()),
+      owner_(concat({hub_->setup().identity.name, "#",
+                     hex_number(state_.members().self().record.node_id())})) {
   links_.attach(state_);
-  if (hub_->members) state_.recall(hub_->members->get());
-  if (hub_->may_share_store) state_.arbiter().expect_shared_store();
-  if (hub_->simulated || !hub_->store.settings().postgresql.empty()) return;
+  if (hub_->setup().members) state_.recall(hub_->setup().members->get());
+  if (hub_->setup().may_share_store) state_.arbiter().expect_shared_store();
+  if (hub_->setup().simulated || !hub_->store().settings().postgresql.empty()) return;
   state_.arbiter().locate_store = [this] {
-    return location_of_file(hub_->store.settings().file).value_or(owner_);
+    return location_of_file(hub_->store().settings().file).value_or(owner_);
   };
 }
 
@@ -108,21 +95,20 @@ cluster_driver::~cluster_driver() {
     service->set_lease(0, {});
     service->set_spill_threshold(local_service::never_spills);
   }
-  hub_->view->update(
-      [](cluster_view& view) { view.problem = "the links of this node do not run"; });
+  hub_->publish_problem("the links of this node do not run");
 }
 
 void cluster_driver::add_kept_traces(wire::Heartbeat& sent) {
-  if (hub_->traces) write_kept_traces(*hub_->traces, sent);
+  if (hub_->traces()) write_kept_traces(*hub_->traces(), sent);
 }
 
 void cluster_driver::keep_traces(const wire::Heartbeat& received) {
-  if (hub_->traces) read_kept_traces(*hub_->traces, received);
+  if (hub_->traces()) read_kept_traces(*hub_->traces(), received);
 }
 
 // To destroy a response is code of the program.
 void cluster_driver::empty_caches() {
-  detail::run_off_links([wanted = desired_, log = hub_->log] {
+  detail::run_off_links([wanted = desired_, log = hub_->log()] {
     for (const auto& [name, service] : wanted->services) {
       if (const error problem = service->empty_cache())
         log.warn("cache_not_emptied", {{"service", name}, {"reason", problem.text}});
@@ -131,7 +117,7 @@ void cluster_driver::empty_caches() {
 }
 
 void cluster_driver::apply_desired_state() {
-  const auto wanted = hub_->desired.get();
+  const auto wanted = hub_->desired();
   if (wanted == desired_) return;
   for (const auto& [name, service] : desired_->services) {
     if (wanted->find(name) == service.get()) continue;
@@ -160,9 +146,11 @@ void cluster_driver::review_ejections() {
     if (service.all_keys) gather_evidence(service, ejection);
     if (!ejection->review()) continue;
     if (ejection->is_ejected()) {
-      hub_->log.warn("member_ejected", {{"service", name}, {"member", hub_->identity.name}});
+      hub_->log().warn("member_ejected",
+                       {{"service", name}, {"member", hub_->setup().identity.name}});
     } else {
-      hub_->log.info("member_readmitted", {{"service", name}, {"member", hub_->identity.name}});
+      hub_->log().info("member_readmitted",
+                       {{"service", name}, {"member", hub_->setup().identity.name}});
     }
     if (!needs_shared_store(service.offer)) {
       state_.incoming().set_ejected(name, ejection->is_ejected());
@@ -195,31 +183,29 @@ std::shared_ptr<self_ejection> cluster_driver::ejection_of(const std::string& na
 }
 
 void cluster_driver::publish(time_point time) {
-  hub_->messages_of_members->update(state_.members().table());
+  hub_->messages_of_members()->update(state_.members().table());
   const std::tuple summary(state_.members().self().record.revision(),
                            state_.context().clock.revision(), state_.members().is_partitioned(),
                            state_.has_departed());
   if (std::exchange(published_summary_, summary) == summary && time < next_publication_) return;
   next_publication_ = time + state_.context().interval / 3;
-  mark_overruled(*desired_, state_.directory(), state_.members().self(), hub_->log);
+  mark_overruled(*desired_, state_.directory(), state_.members().self(), hub_->log());
   auto view = state_.view();
   metrics_.update(view, state_.context().counters);
-  hub_->ability = state_.ability(hub_->ability);
   remember_members();
-  hub_->clock->set(state_.context().clock);
-  hub_->clock_problem.set(state_.clock_problem());
-  hub_->ejections.set(ejections(time));
-  hub_->differences.set(content_differences(state_.directory()));
-  hub_->lone_services.set(lone_services_in(view));
-  hub_->view->set(std::move(view));
+  hub_->publish(std::move(view), state_.context().clock,
+                {.ability = state_.ability(hub_->report()->ability),
+                 .clock_problem = state_.clock_problem(),
+                 .ejections = ejections(time),
+                 .differences = content_differences(state_.directory())});
 }
 
 // What the pool has not written by the end of the node is written then.
 void cluster_driver::remember_members() {
-  if (!hub_->members || !hub_->members->set(state_.members_to_remember())) return;
-  hub_->dns_threads.run<bool>(
+  if (!hub_->setup().members || !hub_->setup().members->set(state_.members_to_remember())) return;
+  hub_->threads().dns.run<bool>(
       std::chrono::minutes(1),
-      [file = hub_->members]() -> result<bool> {
+      [file = hub_->setup().members]() -> result<bool> {
         file->write();
         return true;
       },
@@ -231,11 +217,11 @@ std::vector<std::string> cluster_driver::ejections(time_point time) const {
   for (const auto& [name, service] : desired_->services) {
     if (!service->standing->has_relief || !service->standing->failures.has_lately_rested(time))
       continue;
-    std::string text = ejection_text(hub_->identity.name, name);
+    std::string text = ejection_text(hub_->setup().identity.name, name);
     if (std::ranges::count(texts, text) == 0) texts.push_back(std::move(text));
   }
   for (const auto& [name, ejection] : self_ejections_) {
-    if (ejection->is_ejected()) texts.push_back(ejection_text(hub_->identity.name, name));
+    if (ejection->is_ejected()) texts.push_back(ejection_text(hub_->setup().identity.name, name));
   }
   return texts;
 }
@@ -317,7 +303,7 @@ void cluster_driver::set_spill_threshold(const std::string& name, double calls_p
 // SQLite has one writer at a time. With PostgreSQL, one connection is for leases, one for writes and one for claims.
 // Those that stall share the rest.
 std::size_t cluster_driver::max_stalled_commits(const group_commit& other) const {
-  const store_section& settings = hub_->store.implementation()->settings;
+  const store_section& settings = hub_->store().implementation()->settings;
   const std::size_t taken = 2 + std::max<std::size_t>(other.open(), 1);
   return settings.postgresql.empty() ? 0
                                      : std::max<std::size_t>(taken, settings.connections) - taken;
@@ -330,9 +316,9 @@ void cluster_driver::review() {
 }
 
 void cluster_driver::commit_group(group_commit::group writes, lease_store::callback done) {
-  hub_->has_used_keys = true;
-  const auto shared = hub_->store.implementation();
-  hub_->store_threads.run<store_response>(
+  hub_->note_store_use(store_use::keys);
+  const auto shared = hub_->store().implementation();
+  hub_->threads().store.run<store_response>(
       2 * shared->settings.timeout,
       [shared, owner = owner_, writes = std::move(writes)] {
         return writes->front().kind == store_request::action::claim_key
@@ -344,18 +330,18 @@ void cluster_driver::commit_group(group_commit::group writes, lease_store::callb
 
 void cluster_driver::execute(store_request request, lease_store::callback done) {
   using action = store_request::action;
-  const auto shared = hub_->store.implementation();
+  const auto shared = hub_->store().implementation();
   if (group_commit::accepts(request))
     return key_writes_.submit(std::move(request), 2 * shared->settings.timeout, std::move(done));
   if (request.kind == action::claim_key)
     return key_claims_.submit(std::move(request), 2 * shared->settings.timeout, std::move(done));
   if (request.kind == action::build_indexes) {
-    return hub_->store_threads.run<store_response>(
+    return hub_->threads().store.run<store_response>(
         index_build_time,
         [shared, request] { return build_indexes_in(shared->pool, shared->settings, request); },
         on_actor(std::move(done)));
   }
-  const auto lease_time = hub_->settings.lease_time;
+  const auto lease_time = hub_->settings().lease_time;
   const auto* service = desired_->find(request.lease);
   const auto slot = service == nullptr ? nullptr : service->lease;
   const bool is_release = request.kind == action::release;
@@ -367,7 +353,7 @@ void cluster_driver::execute(store_request request, lease_store::callback done) 
   const auto work = [shared, lease_time, owner = owner_, request = std::move(request)] {
     return execute_in(shared->pool, request, owner, lease_time);
   };
-  const auto submit = [threads = is_urgent ? hub_->lease_threads : hub_->store_threads, work,
+  const auto submit = [threads = is_urgent ? hub_->threads().leases : hub_->threads().store, work,
                        respond, max_time = 2 * shared->settings.timeout] {
     threads.run<store_response>(max_time, work, respond);
   };

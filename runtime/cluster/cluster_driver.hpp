@@ -72,29 +72,31 @@ class cluster_driver final : private local_services, private lease_store {
   [[nodiscard]] local_actors* actors() override { return &actors_; }
   [[nodiscard]] std::unique_ptr<key_memory> memory_of(const std::string& name) override;
   [[nodiscard]] std::shared_ptr<void> order_mark(const wire::Call& call) override {
-    return hub_->order_mark(call.service(), call.key());
+    return hub_->order()->add_mark(call.service(), call.key(), {}, send_order::mark_kind::begun);
   }
   void set_lease(const std::string& name, std::uint64_t fencing, time_point valid_until) override;
   [[nodiscard]] std::uint32_t load() const override;
   [[nodiscard]] wire::ServiceLoad load_of(const std::string& name) const override;
   void set_spill_threshold(const std::string& name, double calls_per_worker) override;
   [[nodiscard]] std::optional<duration> system_clock_offset() const override {
-    return hub_->system_clock_offset();
+    return hub_->setup().system_clock_offset();
   }
   void empty_caches() override;
   void add_kept_traces(wire::Heartbeat& sent) override;
   void keep_traces(const wire::Heartbeat& received) override;
   [[nodiscard]] std::vector<quarantine_entry> quarantined() const override {
-    return hub_->quarantine->table()->entries();
+    return hub_->quarantine()->table()->entries();
   }
-  bool quarantine(const quarantine_entry& entry) override { return hub_->quarantine->merge(entry); }
+  bool quarantine(const quarantine_entry& entry) override {
+    return hub_->quarantine()->merge(entry);
+  }
   void execute(store_request request, lease_store::callback done) override;
 
   const caf::actor_addr actor_;
   const std::shared_ptr<cluster_hub> hub_;
   published<desired_state>::version desired_ = std::make_shared<desired_state>();
   link_set& links_;
-  node_actors actors_{actor_, hub_, desired_, links_.home()->served_slots};
+  node_actors actors_{*links_.home(), desired_};
   cluster_metrics metrics_;
   group_commit key_writes_;
   group_commit key_claims_;

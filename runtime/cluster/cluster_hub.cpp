@@ -15,26 +15,6 @@ bool is_plain(const call_request& request) {
          !request.cancels_if_local;
 }
 
-/// Returns false if the call is left to the actor.
-bool start_on_link(const cluster_hub& hub, const std::shared_ptr<pending_call>& pending) {
-  call_request& request = pending->request;
-  wire::Call& call = request.call;
-  if (request.runs_locally) return false;
-  const auto routes = hub.routes.get();
-  const service_routes* const found = routes->find(call.service());
-  if (found != nullptr && !found->has_one_receiver(call)) return false;
-  if (found != nullptr && found->is_keyed && request.uses_routing_key && call.key().empty())
-    call.set_key(call.routing_key());
-  const route* const target = found != nullptr && is_plain(request) ? found->find(call, call.key()) : nullptr;
-  const bool follows_others =
-      !hub.messages.empty() &&
-      hub.messages.has_any(open_messages::receiver_hash(call.service(), call.key()));
-  if (target != nullptr && !follows_others && target->way->calls().start(pending, *target))
-    return true;
-  request.order_mark = hub.order_mark(call.service(), call.key());
-  return false;
-}
-
 }  // namespace
 
 void post_to(const caf::actor_addr& actor, cluster_task task) {
@@ -77,12 +57,14 @@ void desired_state::write_load(const local_service& service, wire::ServiceLoad& 
 }
 
 cluster_hub::cluster_hub(const detail::tree_parts& parts,
-                         std::shared_ptr<detail::service_host> node, durable_store node_store)
-    : settings(parts.settings.cluster),
-      host(std::move(node)),
-      log(parts.log),
-      store(std::move(node_store)) {
-  store.implementation()->check_writing = [shared_view = view, is_stopping = is_stopping] {
+                         std::shared_ptr<detail::service_host> node, durable_store node_store,
+                         hub_setup setup)
+    : settings_(parts.settings.cluster),
+      setup_(std::move(setup)),
+      host_(std::move(node)),
+      log_(parts.log),
+      store_(std::move(node_store)) {
+  store_.implementation()->check_writing = [shared_view = view_, is_stopping = is_stopping_] {
     const auto current = shared_view->get();
     if (current->state == member_state::left && *is_stopping) return error{};
     return current->problem.empty() ? error{} : error{errc::unavailable, current->problem};
@@ -90,20 +72,36 @@ cluster_hub::cluster_hub(const detail::tree_parts& parts,
 }
 
 bool cluster_hub::post(cluster_task task) const {
-  const auto permit = host->enter_nested();
-  const auto receiver = permit ? actor.get() : nullptr;
+  const auto permit = host_->enter_nested();
+  const auto receiver = permit ? actor_.get() : nullptr;
   if (receiver) caf::anon_send(receiver, std::move(task));
   return static_cast<bool>(receiver);
 }
 
 void cluster_hub::change_desired(const std::function<void(desired_state&)>& change) {
-  desired.update(change);
+  desired_.update(change);
   post({[](cluster_state&) {}});
+}
+
+// The view comes last, because others wait for it.
+void cluster_hub::publish(cluster_view view, const wall_clock& clock, cluster_report report) {
+  report_.set(std::move(report));
+  clock_->set(clock);
+  view_->set(std::move(view));
+}
+
+void cluster_hub::publish_problem(const std::string& problem) {
+  view_->update([&](cluster_view& view) { view.problem = problem; });
+}
+
+void cluster_hub::publish_routes(std::shared_ptr<const route_table> routes) const {
+  routes_.set(routes);
+  order_->set_routes(std::move(routes));
 }
 
 void cluster_hub::offer(local_service service) {
   service.offer.set_streams(service.offer.kind() == wire::Offer::STATELESS);
-  service.messages_of_members = messages_of_members;
+  service.messages_of_members = messages_of_members_;
   // A spawned actor never reaches another member, so its messages must not wait for one.
   if (const auto names = service.codecs.request.message_names;
       names != nullptr && service.offer.kind() != wire::Offer::SPAWNED)
@@ -116,52 +114,63 @@ void cluster_hub::call(call_request&& request) const {
   call(recycled<call_request>(std::make_unique<call_request>(std::move(request)).release()));
 }
 
+bool cluster_hub::start_on_link(const std::shared_ptr<pending_call>& pending) const {
+  using mark_kind = send_order::mark_kind;
+  call_request& request = pending->request;
+  wire::Call& call = request.call;
+  if (request.runs_locally) return false;
+  const auto table = routes();
+  const service_routes* const found = table->find(call.service());
+  const bool is_stored = found != nullptr && found->is_stored;
+  if (found != nullptr && !is_stored && !found->has_one_receiver(call)) return false;
+  if (found != nullptr && found->is_keyed && request.uses_routing_key && call.key().empty())
+    call.set_key(call.routing_key());
+  const route* const target =
+      found != nullptr && is_plain(request) ? found->find(call, call.key()) : nullptr;
+  if (target != nullptr && !order_->has_any(call.service(), call.key()) &&
+      target->way->calls().start(pending, *target))
+    return true;
+  request.order_mark = order_->add_mark(call.service(), call.key(), call.target(),
+                                        is_stored ? mark_kind::brief : mark_kind::lasting);
+  return false;
+}
+
 void cluster_hub::call(recycled<call_request> owned) const {
   call_request& request = *owned;
-  // This bounds the actor's mailbox. Sends have a bound of their own.
+  // This bounds the actor's mailbox.
   const bool has_reserve =
       call_slots::slot_of(request.call).is_awaited || request.call.priority() == wire::Call::URGENT;
   const std::uint64_t factor = has_reserve ? 1 + call_slots::awaited_calls_per_slot : 1;
-  if (!request.call.one_way() &&
-      open_calls->value() >= factor * settings.max_calls + messages.sends())
+  if (open_calls_->value() >= factor * settings_.max_calls + (order_->sends() > 0 ? 1 : 0))
     return request.done(rejected(call_slots::full_error()));
-  auto pending = std::make_shared<pending_call>(std::move(owned), open_calls);
-  const auto permit = host->enter_nested();
-  if (!permit || (!request.sends && start_on_link(*this, pending))) return;
-  if (const caf::actor receiver = actor.get()) {
-    caf::anon_send(receiver, cluster_task{[pending = std::move(pending), counted = posts->add(),
+  auto pending = std::make_shared<pending_call>(std::move(owned), open_calls_);
+  const auto permit = host_->enter_nested();
+  if (!permit || start_on_link(pending)) return;
+  if (const caf::actor receiver = actor_.get()) {
+    caf::anon_send(receiver, cluster_task{[pending = std::move(pending), counted = count_post(),
                                            address = receiver.address()](cluster_state& state) {
                      state.sends().start(pending->take_for(address));
                    }});
   }
 }
 
-std::shared_ptr<void> cluster_hub::order_mark(std::string_view service,
-                                              std::string_view key) const {
-  const std::uint64_t receiver = open_messages::receiver_hash(service, key);
-  messages.add_mark(receiver);
-  return {&messages, [self = shared_from_this(), receiver](void* /*messages*/) {
-            self->messages.remove_mark(receiver);
-          }};
-}
-
 std::shared_ptr<detail::lost_messages> cluster_hub::losses_of(const std::string& service) const {
-  const auto wanted = desired.get();
+  const auto wanted = desired();
   if (const local_service* local = wanted->find(service); local != nullptr && local->client)
     return local->client->losses();
-  if (!losses.get()->contains(service)) {
-    losses.update([&](auto& all) {
+  if (!losses_.get()->contains(service)) {
+    losses_.update([&](auto& all) {
       all.emplace(service, std::make_shared<detail::lost_messages>(
-                               host, concat({"services/", service}), log));
+                               host_, concat({"services/", service}), log_));
     });
   }
-  return losses.get()->at(service);
+  return losses_.get()->at(service);
 }
 
 bool cluster_hub::wait_for_view(time_point until,
                                 const std::function<bool(const cluster_view&)>& condition) const {
-  return view->wait_until(host->prepare_wait([&] { return condition(*view->get()); }, until),
-                          condition);
+  return view_->wait_until(host_->prepare_wait([&] { return condition(*view()); }, until),
+                           condition);
 }
 
 }  // namespace troupe::cluster

@@ -31,12 +31,12 @@ constexpr duration goodbye_time = 500ms;  // for the members to confirm that thi
 
 // Existing links keep their sessions, so nothing is interrupted. After an error the old files stay in use.
 error read_certificate(cluster_hub& hub, telemetry::metrics& metrics) {
-  const auto loaded = load_credentials(hub.settings, hub.identity.name);
+  const auto loaded = load_credentials(hub.settings(), hub.setup().identity.name);
   if (!loaded) return loaded.error();
-  if (loaded->hash == hub.desired.get()->credentials.hash) return {};
-  hub.desired.update([&](desired_state& desired) { desired.credentials = *loaded; });
+  if (loaded->hash == hub.desired()->credentials.hash) return {};
+  hub.change_desired([&](desired_state& desired) { desired.credentials = *loaded; });
   certificate_expiry(metrics).Set(static_cast<double>(loaded->expiry_seconds));
-  hub.log.info("certificate_loaded", {{"file", hub.settings.certificate_file}});
+  hub.log().info("certificate_loaded", {{"file", hub.settings().certificate_file}});
   return {};
 }
 
@@ -45,16 +45,15 @@ void throw_if(const error& problem) {
 }
 
 // For a node that listens.
-void read_state_folder(cluster_hub& hub, const options& settings) {
+void read_state_folder(hub_setup& setup, const options& settings, const logger& log) {
   if (settings.cluster.certificate_file.empty()) {
-    result<std::string> secret = load_secret(settings.cluster, state_folder(), hub.log);
+    result<std::string> secret = load_secret(settings.cluster, state_folder(), log);
     if (!secret) throw std::runtime_error(secret.error().text);
-    hub.secret = *std::move(secret);
+    setup.secret = *std::move(secret);
   }
   if (!must_remember_members(settings)) return;
-  hub.members = std::make_shared<member_file>(state_folder(), settings.cluster.name,
-                                              hub.identity.address, hub.log);
-  if (!hub.members->get().addresses.empty()) hub.ability = serving_ability::awaiting_members;
+  setup.members = std::make_shared<member_file>(state_folder(), settings.cluster.name,
+                                                setup.identity.address, log);
 }
 
 // Nodes with certificates may be on different hosts, which do not share the default file.
@@ -115,7 +114,7 @@ void withdraw_services(const std::shared_ptr<cluster_hub>& hub, const std::strin
 
 error pass_invalidation(const std::shared_ptr<cluster_hub>& hub, const std::string& path,
                         const detail::any_value& request) {
-  const auto desired = hub->desired.get();
+  const auto desired = hub->desired();
   const local_service* local = desired->find(service_name_of(path));
   if (local == nullptr) return {};
   return invalidate_elsewhere(*hub, local->offer.service(), local->codecs, request);
@@ -133,11 +132,11 @@ std::shared_ptr<detail::service_client> client_of(const std::shared_ptr<cluster_
 // Keys outwait a member that does not respond, since the majority goes on without it. What else keeps a node from
 // leaving, such as a lease or an outbox, is in the store.
 bool may_finish_drain(const cluster_hub& hub) {
-  const auto view = hub.view->get();
+  const auto view = hub.view();
   if (view->partitioned || !view->problem.empty() || !hub.post({[](cluster_state&) {}}))
     return false;
   return view->keys > 0 ||
-         (hub.store.status().problem.empty() &&
+         (hub.store().status().problem.empty() &&
           std::ranges::count(view->members, member_state::suspect, &cluster_member::state) == 0);
 }
 
@@ -145,12 +144,12 @@ bool has_left(const cluster_view& view) { return view.state == member_state::lef
 
 // Waits for as long as keys leave the node, or that may still happen.
 void await_leaving(const cluster_hub& hub, time_point until) {
-  for (time_point now = hub.host->now(); now < until;) {
-    const std::uint64_t keys = hub.view->get()->keys;
+  for (time_point now = hub.now(); now < until;) {
+    const std::uint64_t keys = hub.view()->keys;
     if (hub.wait_for_view(std::min(until, now + 1s), has_left)) return;
-    const time_point before = std::exchange(now, hub.host->now());
+    const time_point before = std::exchange(now, hub.now());
     if (now == before) return;  // A simulated node that crashes does not wait.
-    if (hub.view->get()->keys >= keys && !may_finish_drain(hub)) return;
+    if (hub.view()->keys >= keys && !may_finish_drain(hub)) return;
   }
 }
 
@@ -169,8 +168,8 @@ bool serves_only_shared_state(const desired_state& desired, const detail::servic
 
 // A member that has crashed without a link reports that by the store, at its next start.
 bool may_miss_last_words(const cluster_hub& hub) {
-  const auto view = hub.view->get();
-  return hub.store.status().problem.empty() &&
+  const auto view = hub.view();
+  return hub.store().status().problem.empty() &&
          std::ranges::count(view->members, member_state::suspect, &cluster_member::state) > 0;
 }
 
@@ -202,12 +201,58 @@ bool runs_actors(const module_context& node) {
          (system.has_middleman() && std::ranges::none_of(node.declarations(), is_caf_module));
 }
 
+// It opens the socket of a node that listens.
+std::shared_ptr<cluster_hub> make_hub(const module_context& node,
+                                      std::shared_ptr<listening_socket>& socket) {
+  const detail::tree_parts& parts = node.runtime->parts;
+  const auto& surroundings = node.runtime->tree.surroundings();
+  std::shared_ptr<detail::service_host> host = detail::make_threaded_host(*node.runtime);
+  hub_setup setup{.simulated = surroundings.links,
+                  .system_clock_offset = system_clock_of(host, surroundings.store),
+                  .may_share_store = may_share_store(parts.settings)};
+  auto addresses = setup.simulated ? node_addresses{} : read_addresses(parts.settings);
+  if (!addresses) throw std::runtime_error(addresses.error().text);
+  if (addresses->listen) {
+    socket = std::make_shared<listening_socket>(*addresses->listen);
+    addresses->listen = socket->address();
+  }
+  setup.addresses = *addresses;
+  setup.identity = identity_of(parts.settings, addresses->listen);
+  if (setup.simulated) {
+    setup.identity.name = setup.simulated->name();
+    setup.identity.address = setup.simulated->address();
+  }
+  if (socket) read_state_folder(setup, parts.settings, parts.log);
+  return std::make_shared<cluster_hub>(parts, std::move(host), node.find<durable_store>(),
+                                       std::move(setup));
+}
+
+void publish_start(cluster_hub& hub) {
+  const hub_setup& setup = hub.setup();
+  const node_identity& identity = setup.identity;
+  const bool joins = setup.simulated || !setup.addresses.seeds.empty();
+  const bool has_former_members = setup.members && !setup.members->get().addresses.empty();
+  const serving_ability without_seeds =
+      has_former_members ? serving_ability::awaiting_members : serving_ability::full;
+  const auto state = joins ? member_state::joining : member_state::up;
+  hub.publish({.self = identity.name,
+               .address = identity.address,
+               .state = state,
+               .problem = joins ? "the node is starting" : "",
+               .members = {{.name = identity.name,
+                            .state = state,
+                            .address = identity.address,
+                            .version = identity.version}}},
+              *hub.clock()->get(),
+              {.ability = joins ? serving_ability::never_joined : without_seeds});
+}
+
 }  // namespace
 
 // The factory of stored keys may keep the hub, as that of a topic does.
 // NOLINTNEXTLINE(bugprone-exception-escape): only if the memory is used up
 cluster_module::~cluster_module() {
-  hub_->desired.update([](desired_state& desired) {
+  hub_->change_desired([](desired_state& desired) {
     std::erase_if(desired.services, [](const auto& named) {
       return named.second->offer.kind() == wire::Offer::KEYED_IN_STORE;
     });
@@ -218,49 +263,21 @@ cluster_module::cluster_module(const module_context& node)
     : cluster_handle(*this),
       parts_(node.runtime->parts),
       is_enabled_(runs_actors(node)),
-      hub_(std::make_shared<cluster_hub>(parts_, detail::make_threaded_host(*node.runtime),
-                                         node.find<durable_store>())) {
-  hub_->system_clock_offset = system_clock_of(hub_->host, node.runtime->tree.surroundings().store);
-  hub_->clock->set(wall_clock(hub_->system_clock_offset()));
+      hub_(make_hub(node, socket_)) {
   if (is_enabled_) node.find<store::store_module>().serve_cluster();
   if (node.find<store::store_module>().serves_modules())
-    hub_->desired.update([](desired_state& desired) { desired.uses_store = true; });
-  const auto& simulated = hub_->simulated = node.runtime->tree.surroundings().links;
-  auto addresses = simulated ? node_addresses{} : read_addresses(parts_.settings);
-  if (!addresses) throw std::runtime_error(addresses.error().text);
-  if (addresses->listen) {
-    socket_ = std::make_shared<listening_socket>(*addresses->listen);
-    addresses->listen = socket_->address();
-  }
-  hub_->addresses = *addresses;
-  const auto& identity = hub_->identity = identity_of(parts_.settings, addresses->listen);
-  if (simulated) {
-    hub_->identity.name = simulated->name();
-    hub_->identity.address = simulated->address();
-  }
+    hub_->change_desired([](desired_state& desired) { desired.uses_store = true; });
   if (socket_) throw_if(read_certificate(*hub_, *parts_.readable_metrics));
-  if (socket_) read_state_folder(*hub_, parts_.settings);
-  hub_->may_share_store = may_share_store(parts_.settings);
-  const bool joins = simulated || !addresses->seeds.empty();
-  if (joins) hub_->ability = serving_ability::never_joined;
-  const auto state = joins ? member_state::joining : member_state::up;
-  hub_->view->set({.self = identity.name,
-                   .address = identity.address,
-                   .state = state,
-                   .problem = joins ? "the node is starting" : "",
-                   .members = {{.name = identity.name,
-                                .state = state,
-                                .address = identity.address,
-                                .version = identity.version}}});
+  publish_start(*hub_);
   if (!is_enabled_) return;
-  *parts_.cluster = [view = hub_->view] { return *view->get(); };
-  *parts_.cluster_time = [clock = hub_->clock, host = hub_->host] {
+  *parts_.cluster = [view = hub_->shared_view()] { return *view->get(); };
+  *parts_.cluster_time = [clock = hub_->clock(), host = hub_->host()] {
     return wall_time_point(host->now().time_since_epoch() + clock->get()->offset());
   };
   monitor_ = std::make_shared<store_monitor>(hub_, node.parts.node_metrics,
                                              node.find<store::store_module>().node_id());
-  *parts_.quarantine = hub_->quarantine;
-  hub_->quarantine->start(node.find<store::store_module>().blame());
+  *parts_.quarantine = hub_->quarantine();
+  hub_->quarantine()->start(node.find<store::store_module>().blame());
 }
 
 group& cluster_module::services() const {
@@ -294,17 +311,18 @@ void cluster_module::add_services(group& root) {
   const auto metrics = parts_.readable_metrics;
   auto own = root.add_group("cluster");
   constexpr worker_thread borrowed = worker_thread::borrowed;
-  hub->lease_threads = blocking_pool(own, "cluster-leases", 1, {}, borrowed);
-  hub->store_threads = blocking_pool(
-      own, "cluster-store", std::max(2U, parts_.settings.store.connections) - 1, {}, borrowed);
-  if (socket_) hub->dns_threads = blocking_pool(own, "cluster-dns", 2, {}, borrowed);
+  hub->set_threads(
+      {.leases = blocking_pool(own, "cluster-leases", 1, {}, borrowed),
+       .store = blocking_pool(own, "cluster-store",
+                              std::max(2U, parts_.settings.store.connections) - 1, {}, borrowed),
+       .dns = socket_ ? blocking_pool(own, "cluster-dns", 2, {}, borrowed) : blocking_pool()});
 
   auto links = leaf_child(
       parts_, "links", [hub, metrics, socket = socket_](supervision::spawn_context& context) {
-        auto actor = hub->simulated
+        auto actor = hub->setup().simulated
                          ? spawn_simulated_actor(context, hub, metrics)
                          : spawn_cluster_actor(context.system, hub, metrics, socket.get());
-        hub->actor.set(actor);
+        hub->set_actor(actor);
         return actor;
       });
   links.spec.restart_backoff.base = 100ms;  // The port is free again by then.
@@ -313,19 +331,19 @@ void cluster_module::add_services(group& root) {
 
   // The store logs and counts its failures itself.
   const auto catch_up = [hub, monitor = monitor_] {
-    static_cast<void>(hub->store.recover());
-    hub->quarantine->maintain();
-    if (may_miss_last_words(*hub)) hub->quarantine->synchronize();
+    static_cast<void>(hub->store().recover());
+    hub->quarantine()->maintain();
+    if (may_miss_last_words(*hub)) hub->quarantine()->synchronize();
     monitor->tick();
   };
   own.every(1s, "outbox", catch_up, {.thread = borrowed});
-  if (hub->desired.get()->credentials.context)
+  if (hub->desired()->credentials.context)
     own.every(10s, "certificate", [hub, metrics] { throw_if(read_certificate(*hub, *metrics)); },
               {.thread = borrowed});
-  if (hub->simulated || !hub->addresses.seeds.empty()) {
+  if (hub->setup().simulated || !hub->setup().addresses.seeds.empty()) {
     const auto look_up = [hub] {
       hub->change_desired(
-          [seeds = hub->simulated ? hub->simulated->seeds() : resolve_seeds(hub->addresses)](
+          [seeds = hub->setup().simulated ? hub->setup().simulated->seeds() : resolve_seeds(hub->setup().addresses)](
               desired_state& desired) { desired.seeds = seeds; });
     };
     own.every(2s, "seeds", look_up, {.first_after = 1ms, .thread = borrowed});
@@ -346,10 +364,10 @@ void cluster_module::add_services(group& root) {
       .view = *parts_.cluster,
       .invalidated = std::bind_front(pass_invalidation, hub)};
   if (socket_)
-    hub->log.info("cluster_listening",
-                  {{"name", hub->identity.name},
-                   {"address", hub->identity.address},
-                   {"open_to", hub->settings.ca_file.empty() ? "holders of its secret"
+    hub->log().info("cluster_listening",
+                  {{"name", hub->setup().identity.name},
+                   {"address", hub->setup().identity.address},
+                   {"open_to", hub->settings().ca_file.empty() ? "holders of its secret"
                                                              : "certificates of its CA"}});
 }
 
@@ -357,14 +375,14 @@ std::vector<http_route> cluster_module::routes() { return cluster_routes(hub_, i
 
 void cluster_module::reload(const options&) {
   if (const auto problem = socket_ ? read_certificate(*hub_, *parts_.readable_metrics) : error{}) {
-    hub_->log.error("certificate_not_renewed", {{"reason", problem.text}});
+    hub_->log().error("certificate_not_renewed", {{"reason", problem.text}});
   }
 }
 
 error cluster_module::check_readiness() const {
-  const auto desired = hub_->desired.get();
+  const auto desired = hub_->desired();
   if (desired->draining) return {errc::stopping, "the node drains"};
-  switch (hub_->ability.load()) {
+  switch (hub_->report()->ability) {
     case serving_ability::never_joined:
       return {errc::unavailable, "the node has not joined its cluster yet"};
     case serving_ability::awaiting_members:
@@ -386,16 +404,17 @@ error cluster_module::check_readiness() const {
 
 std::vector<component_health> cluster_module::health_report() const {
   if (!is_enabled_) return {};
-  const auto view = hub_->view->get();
+  const auto view = hub_->view();
+  const auto report = hub_->report();
   auto problem = view->problem;
   for (const auto& shown : view->members) {
     if (problem.empty() && shown.state == member_state::suspect)
       problem = concat({shown.name, " does not respond"});
   }
-  if (problem.empty()) problem = join(*hub_->ejections.get(), "; ");
+  if (problem.empty()) problem = join(report->ejections, "; ");
   auto [problems, pending_work] = monitor_->latest();
-  problems.insert(problems.end(), {*hub_->clock_problem.get(), problem});
-  problems.push_back(join(*hub_->differences.get(), "; "));
+  problems.insert(problems.end(), {report->clock_problem, problem});
+  problems.push_back(join(report->differences, "; "));
   std::erase(problems, "");
   std::vector<component_health> parts{
       {"cluster", problems.empty() ? health::healthy : health::degraded, join(problems, "; ")}};
@@ -405,7 +424,7 @@ std::vector<component_health> cluster_module::health_report() const {
 
 void cluster_module::prepare_stop(time_point until) {
   if (!has_started_) return;
-  const time_point now = hub_->host->now();
+  const time_point now = hub_->now();
   hub_->change_desired([&](desired_state& desired) {
     desired.draining = true;
     desired.end_moves_by(now, until);
@@ -417,18 +436,18 @@ void cluster_module::prepare_stop(time_point until) {
 
 void cluster_module::close(time_point until) {
   if (!has_started_) return;
-  *hub_->is_stopping = true;
-  if (hub_->host->enter_nested()) {
+  hub_->begin_stop();
+  if (hub_->host()->enter_nested()) {
     const detail::service_environment& node = services().implementation()->environment();
-    detail::await_none(*hub_->host, {hub_->open_calls.get(), node.open_requests.get()}, until);
+    detail::await_none(*hub_->host(), {hub_->open_calls().get(), node.open_requests.get()}, until);
   }
   const auto leave_by = [this](time_point deadline) {
     hub_->change_desired([&](desired_state& desired) { desired.leave_deadline = deadline; });
   };
   leave_by(until);
   await_leaving(*hub_, until);
-  leave_by(hub_->host->now());
-  hub_->wait_for_view(hub_->host->now() + goodbye_time, [&](const cluster_view& view) {
+  leave_by(hub_->now());
+  hub_->wait_for_view(hub_->now() + goodbye_time, [&](const cluster_view& view) {
     return has_left(view) && view.connections == 0;
   });
 }

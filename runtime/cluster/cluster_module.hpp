@@ -34,7 +34,7 @@ class cluster_module final : public node_module,
   void keep_own_client(const std::string& name,
                        const std::shared_ptr<detail::service_client>& client) {
     own_clients_.update([&](auto& all) {
-      std::erase_if(all, [wanted = hub_->desired.get()](const auto& named) {
+      std::erase_if(all, [wanted = hub_->desired()](const auto& named) {
         return wanted->find(named.first) == nullptr;
       });
       all[name] = client;
@@ -48,10 +48,10 @@ class cluster_module final : public node_module,
   void reload(const options&) override;
   [[nodiscard]] error check_readiness() const override;
   [[nodiscard]] std::vector<component_health> health_report() const override;
-  [[nodiscard]] std::uint64_t open_requests() const override { return hub_->open_calls->value(); }
+  [[nodiscard]] std::uint64_t open_requests() const override { return hub_->open_calls()->value(); }
   void prepare_stop(time_point until) override;
   void close(time_point until) override;
-  void release() override { hub_->actor.set(nullptr); }
+  void release() override { hub_->set_actor(nullptr); }
   [[nodiscard]] result<detail::background_work> inspect_work() const override {
     return is_enabled_ ? inspect_keys(*hub_) : detail::background_work{};
   }
@@ -61,8 +61,8 @@ class cluster_module final : public node_module,
   const bool is_enabled_;
   std::unique_ptr<group> services_;
   bool has_started_ = false;
-  const std::shared_ptr<cluster_hub> hub_;
   std::shared_ptr<listening_socket> socket_;
+  const std::shared_ptr<cluster_hub> hub_;
   std::shared_ptr<store_monitor> monitor_;  // null unless it is enabled
   published<std::map<std::string, std::shared_ptr<detail::service_client>>> own_clients_;
 };

@@ -92,7 +92,7 @@ class order_handler {
               const http_responder& respond) {
     const std::string removed(request.parameter("member").value_or(""));
     if (const auto problem = admit({request.user, concat({"cluster ", order}),
-                                    removed.empty() ? hub_->identity.name : removed})) {
+                                    removed.empty() ? hub_->setup().identity.name : removed})) {
       return respond(error_response(problem));
     }
     hub_->change_desired([&](desired_state& desired) {
@@ -117,7 +117,7 @@ class order_handler {
       return respond(error_response(problem));
     hub_->call({.call = order_call(wire::Order::RESET_KEY, service,
                                    std::string(request.parameter("key").value_or(""))),
-                .deadline = hub_->host->now() + std::chrono::seconds(10),
+                .deadline = hub_->now() + std::chrono::seconds(10),
                 .done = [respond](const wire::Reply& reply) {
                   const error problem = error_in(reply);
                   respond(problem ? error_response(problem) : http_response{.body = "{}\n"});
@@ -125,14 +125,14 @@ class order_handler {
   }
 
   void acknowledge(const http_request& request, const http_responder& respond) {
-    if (const auto problem = admit({request.user, "cluster acknowledge", hub_->identity.name}))
+    if (const auto problem = admit({request.user, "cluster acknowledge", hub_->setup().identity.name}))
       return respond(error_response(problem));
     std::vector<loss_report> cleared;
-    if (const auto problem = hub_->store.transaction([&](store::sql_connection& connection) {
+    if (const auto problem = hub_->store().transaction([&](store::sql_connection& connection) {
           cleared = clear_losses(connection, request.user);
         }))
       return respond(error_response(problem));
-    hub_->has_cleared_losses = true;
+    hub_->note_store_use(store_use::cleared_losses);
     nlohmann::ordered_json page{{"cleared", cleared.size()}};
     if (!cleared.empty()) page["period"] = lost_period(cleared);
     respond({.body = concat({page.dump(), "\n"})});
@@ -141,11 +141,11 @@ class order_handler {
   error admit(const audit_entry& entry) {
     {
       const std::lock_guard hold(lock_);
-      rate_.refill(hub_->host->now());
+      rate_.refill(hub_->now());
       if (!rate_.try_take(1))
         return {errc::rate_limited, "too many orders for the cluster", rate_.wait_for(1)};
     }
-    auto problem = hub_->store.audit(entry, when_down::queue);
+    auto problem = hub_->store().audit(entry, when_down::queue);
     if (problem)
       problem.text = concat({"the order cannot be recorded in the audit log: ", problem.text});
     return problem;
@@ -155,7 +155,7 @@ class order_handler {
   const std::shared_ptr<cluster_hub> hub_;
   // No worker owns the bucket, because orders must be limited while the links do not run.
   std::mutex lock_;
-  resilience::token_bucket rate_{{.tokens = 1, .burst = 10}, hub_->host->now()};
+  resilience::token_bucket rate_{{.tokens = 1, .burst = 10}, hub_->now()};
 };
 
 }  // namespace
@@ -170,7 +170,7 @@ std::vector<http_route> cluster_routes(const std::shared_ptr<cluster_hub>& hub, 
        .executor = http_executor::status,
        .response_body = {{.schema = "Cluster"}},
        .schemas = {{"Cluster", view_schema}},
-       .handler = [view = hub->view](const http_request&, const http_responder& respond) {
+       .handler = [view = hub->shared_view()](const http_request&, const http_responder& respond) {
          respond(view_response(*view->get()));
        }}};
   routes.back().admits_limited_tokens = true;
@@ -203,7 +203,7 @@ std::vector<http_route> cluster_routes(const std::shared_ptr<cluster_hub>& hub, 
         {.name = "key", .description = "The key.", .required = true}};
   }
   if (has_keys) add_quarantine_routes(routes, hub);
-  if (!hub->settings.enabled()) return routes;
+  if (!hub->settings().enabled()) return routes;
   const auto add = [&](const std::string& order, http_access access, const char* description) {
     routes.push_back({.method = "POST",
                       .path = concat({"/v1/cluster/", order}),

@@ -38,11 +38,9 @@ wire::Member first_record(cluster_context& context, const node_identity& identit
 // The binding does not compile if it lacks a member.
 cluster_context with_watched_store(cluster_context context, store_watch& watch) {
   auto& [settings, peers, services, store, log, random, now, clock, protocol, interval, counters,
-         system_clock_offset, store_generation, generation_seen, keys_due, sent_slots, served_slots,
-         batches] = context;
+         system_clock_offset, store_generation, generation_seen, keys_due, sent_slots, served_slots] = context;
   if (!sent_slots) sent_slots = std::make_shared<call_slots>(settings);
   if (!served_slots) served_slots = std::make_shared<call_slots>(settings);
-  if (!batches) batches = std::make_shared<batch_ledger>(settings);
   return {.settings = std::move(settings),
           .peers = peers,
           .services = services,
@@ -59,8 +57,7 @@ cluster_context with_watched_store(cluster_context context, store_watch& watch) 
           .generation_seen = generation_seen,
           .keys_due = keys_due,
           .sent_slots = std::move(sent_slots),
-          .served_slots = std::move(served_slots),
-          .batches = std::move(batches)};
+          .served_slots = std::move(served_slots)};
 }
 
 wire::Frame quarantine_frame(const wire::Quarantine::Entry& entry) {
@@ -77,7 +74,8 @@ member_state state_of(const member& node) {
 
 }  // namespace
 
-cluster_state::cluster_state(cluster_context context, const node_identity& identity)
+cluster_state::cluster_state(cluster_context context, const node_identity& identity,
+                             std::shared_ptr<send_order> order)
     : unwatched_store_(context.store),
       store_(context.store, &context_, &members_),
       context_(with_watched_store(std::move(context), store_)),
@@ -87,6 +85,7 @@ cluster_state::cluster_state(cluster_context context, const node_identity& ident
       directory_(members_),
       outgoing_(context_, members_, directory_, outliers_,
                 std::bind_front(&cluster_state::send, this)),
+      sends_({context_, members_, directory_, outgoing_}, std::move(order)),
       incoming_(
           {.context = context_, .members = members_, .directory = directory_, .calls = outgoing_},
           std::bind_front(&cluster_state::send, this)),
@@ -324,7 +323,9 @@ bool cluster_state::is_drained() const {
   // Calls may be on their way from members that have not heard of the drain yet.
   const bool others_know =
       links_.connections() == 0 || context_.now - last_drain_notice_ >= context_.interval / 2;
+  const local_actors* const actors = context_.services.actors();
   return members_.self().record.draining() && others_know && links_.is_quiet() &&
+         (actors == nullptr || !actors->serves_streams()) &&
          incoming_.size() == 0 && served_.is_idle() && incoming_.has_handed_over() &&
          watches_.has_handed_over();
 }

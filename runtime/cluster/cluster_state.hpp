@@ -13,7 +13,7 @@
 #include "actors/cluster/transport/link_stream.hpp"
 #include "actors/cluster/transport/link_table.hpp"
 #include "runtime/cluster/calls/member_outliers.hpp"
-#include "runtime/cluster/calls/send_order.hpp"
+#include "runtime/cluster/calls/send_delivery.hpp"
 #include "runtime/cluster/calls/served_calls.hpp"
 
 namespace troupe::cluster {
@@ -31,7 +31,9 @@ struct node_identity {
 ///   wake_up_at(state.next_due());
 class cluster_state final : private link_listener {
  public:
-  cluster_state(cluster_context context, const node_identity& identity);
+  /// Without an `order`, only the state itself sends.
+  cluster_state(cluster_context context, const node_identity& identity,
+                std::shared_ptr<send_order> order = std::make_shared<send_order>(0));
 
   /// Calls `action`, which may use all other functions, and then does all that is due. Callbacks that the
   /// state has passed to its driver must be called in this way, too.
@@ -84,7 +86,7 @@ class cluster_state final : private link_listener {
   [[nodiscard]] served_calls& served() noexcept { return served_; }
   [[nodiscard]] link_table& links() noexcept { return links_; }
   [[nodiscard]] outgoing_calls& outgoing() noexcept { return outgoing_; }
-  [[nodiscard]] send_order& sends() noexcept { return sends_; }
+  [[nodiscard]] send_delivery& sends() noexcept { return sends_; }
   [[nodiscard]] incoming_calls& incoming() noexcept { return incoming_; }
   [[nodiscard]] watch_table& watches() noexcept { return watches_; }
   [[nodiscard]] watched_lives& lives() noexcept { return lives_; }
@@ -114,7 +116,7 @@ class cluster_state final : private link_listener {
   member_outliers outliers_{context_, directory_};
   cluster_readiness readiness_{members_, directory_, store_};
   outgoing_calls outgoing_;
-  send_order sends_{{context_, members_, directory_, outgoing_}};
+  send_delivery sends_;
   incoming_calls incoming_;
   served_calls served_{context_, incoming_, std::bind_front(&cluster_state::send, this)};
   watched_lives lives_{{context_, members_, directory_, outgoing_},
@@ -122,7 +124,7 @@ class cluster_state final : private link_listener {
                        std::bind_front(&cluster_state::send, this)};
   watch_table watches_{{context_, members_, directory_, outgoing_},
                        incoming_,
-                       std::bind_front(&send_order::start, &sends_)};
+                       std::bind_front(&send_delivery::start, &sends_)};
   std::deque<wire::Frame> own_frames_;  // calls of this node to itself, and their replies
   std::uint64_t applied_version_ = 0;
   time_point next_tick_;

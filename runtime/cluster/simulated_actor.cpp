@@ -24,11 +24,11 @@ class simulated_link final : public link {
     const std::string bytes = take_output();
     unsent_ += bytes;
     if (!bytes.empty() && bytes != messages_read && !is_shut_down_)
-      home().hub->simulated->send(id(), std::exchange(unsent_, {}));
+      home().hub->setup().simulated->send(id(), std::exchange(unsent_, {}));
   }
   void shut_down() override {
     flush();
-    if (!std::exchange(is_shut_down_, true)) home().hub->simulated->close(id());
+    if (!std::exchange(is_shut_down_, true)) home().hub->setup().simulated->close(id());
   }
   void note_end() { is_shut_down_ = true; }
 
@@ -50,7 +50,7 @@ class simulated_link_set final : public link_set {
   }
 
   [[nodiscard]] connection_id connect(const std::string& address) override {
-    const std::uint64_t socket = home()->hub->simulated->connect(address);
+    const std::uint64_t socket = home()->hub->setup().simulated->connect(address);
     add(std::make_shared<simulated_link>(socket, true, home()));
     return socket;
   }
@@ -105,14 +105,14 @@ class simulated_actor_state {
                  .peers = links_,
                  .seed = seed,
                  .now = time_.now(self)}) {
-    hub_->simulated->listen(links_.listener());
-    hub_->run_simulated = [this](const cluster_task& task) { run(task.run); };
-    hub_->quarantine->simulated_last_words = std::bind_front(&cluster_driver::announce, &driver_);
+    hub_->setup().simulated->listen(links_.listener());
+    hub_->set_simulated_actor([this](const cluster_task& task) { run(task.run); });
+    hub_->quarantine()->simulated_last_words = std::bind_front(&cluster_driver::announce, &driver_);
   }
   ~simulated_actor_state() {
-    hub_->run_simulated = nullptr;
-    hub_->quarantine->simulated_last_words = nullptr;
-    hub_->simulated->shut_down();
+    hub_->set_simulated_actor(nullptr);
+    hub_->quarantine()->simulated_last_words = nullptr;
+    hub_->setup().simulated->shut_down();
     links_.note_end();
   }
   simulated_actor_state(const simulated_actor_state&) = delete;
@@ -143,7 +143,7 @@ class simulated_actor_state {
 caf::actor spawn_simulated_actor(supervision::spawn_context& context,
                                  const std::shared_ptr<cluster_hub>& hub,
                                  const std::shared_ptr<telemetry::metrics>& metrics) {
-  const std::uint64_t seed = mix(context.seed ^ hub->host->entropy(), context.incarnation.value);
+  const std::uint64_t seed = mix(context.seed ^ hub->host()->entropy(), context.incarnation.value);
   return caf::actor_cast<caf::actor>(context.system.spawn<actor_base<simulated_actor_state>>(
       hub, metrics, context.environment->time, seed));
 }

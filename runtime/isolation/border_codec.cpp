@@ -22,9 +22,9 @@ void offer_codec(codec& out, const char* name) {
   out.encode = [](const any_value& value) {
     return detail::key_bytes_of(*static_cast<const Plain*>(value.get()));
   };
-  out.decode = [](const std::string& bytes) -> any_value {
+  out.decode = [](std::string_view bytes) -> any_value {
     if constexpr (std::is_same_v<Plain, std::string>) {
-      return detail::to_any(bytes);
+      return detail::to_any(std::string(bytes));
     } else {
       std::conditional_t<std::is_same_v<Plain, bool>, std::uint8_t, Plain> number = 0;
       if (bytes.size() != sizeof number) return nullptr;
@@ -127,7 +127,7 @@ detail::service_codecs border_codecs(const detail::service_codecs& codecs) {
 }
 
 any_result decode(const codec& type, std::string_view bytes) try {
-  if (any_value value = type.decode(std::string(bytes))) return value;
+  if (any_value value = type.decode(bytes)) return value;
   return error{errc::bad_input, concat({"the bytes are no ", type.message_name})};
 } catch (const std::exception& thrown) {
   return error{errc::bad_input,

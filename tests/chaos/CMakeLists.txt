@@ -24,6 +24,7 @@ troupe_test(simulation_kit_test
 troupe_test(simulated_cluster_test SOURCES simulated_cluster_test.cpp operated_cluster_test.cpp troubled_keys_test.cpp
   drawn_services_test.cpp key_history_test.cpp partial_failures_test.cpp listed_keys_test.cpp cluster_readiness_test.cpp
   cluster_actors_test.cpp distant_actors_test.cpp distant_watches_test.cpp last_sends_test.cpp wall_time_test.cpp stored_watches_test.cpp
+  streamed_sends_test.cpp
   LIBRARIES troupe_simulation troupe_http_client troupe_cluster troupe_rollouts nlohmann_json::nlohmann_json LABELS chaos)
 
 troupe_test(whole_requests_test SOURCES whole_requests_test.cpp start_hooks_test.cpp LIBRARIES troupe_simulation troupe_cluster LABELS chaos)

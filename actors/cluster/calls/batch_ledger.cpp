@@ -30,25 +30,9 @@ batch_ledger::batch* batch_ledger::find_or_add(batch_id id) {
   return batches_.size() < max_batches_ || batches_.contains(id) ? &batches_[id] : nullptr;
 }
 
-bool batch_ledger::begin_new(batch_id id, time_point deadline) {
-  batch* const known = find_or_add(id);
-  if (known == nullptr || known->expiry != time_point()) return false;
-  known->expiry = deadline;
-  known->is_running = true;
-  return true;
-}
-
-bool batch_ledger::try_succeed(batch_id id, int succeeded) {
-  batch& ended = batches_.at(id);
-  if (ended.later_attempt) return false;
-  ended.is_running = false;
-  ended.succeeded = static_cast<std::uint32_t>(succeeded);
-  return true;
-}
-
 std::optional<batch_ledger::answer> batch_ledger::begin(const wire::SendBatch& sent,
                                                         time_point deadline, reply_callback& done) {
-  batch_ledger::forget(sent);
+  forget(sent);
   batch* const known = find_or_add({sent.sender(), sent.id()});
   if (known == nullptr) return answer{rejected(call_slots::full_error()), std::move(done)};
   if (sent.losses() < known->losses)

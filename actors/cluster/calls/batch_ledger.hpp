@@ -19,7 +19,7 @@ struct batch_id {
 
 /// Knows the batches that run on this node or have run, so that each runs once, however often it comes. It keeps an outcome
 /// until the sender confirms it, or until no attempt can arrive any more.
-class batch_ledger : public interface {
+class batch_ledger {
  public:
   /// What an attempt gets now.
   struct answer {
@@ -29,19 +29,12 @@ class batch_ledger : public interface {
 
   explicit batch_ledger(const cluster_section& settings);
 
-  /// Takes the confirmations of this batch or bundle.
-  virtual void forget(const wire::SendBatch& sent);
-  /// For a first attempt. Returns whether the batch is new, and begins. `try_succeed` or `finish` must follow then.
-  [[nodiscard]] virtual bool begin_new(batch_id id, time_point deadline);
-  /// For any attempt. Returns `nullopt` if the batch begins. Otherwise it takes `done`, and keeps it if the batch still runs.
-  [[nodiscard]] virtual std::optional<answer> begin(const wire::SendBatch& sent,
-                                                    time_point deadline, reply_callback& done);
+  /// Returns `nullopt` if the batch begins. Otherwise it takes `done`, and keeps it if the batch still runs.
+  [[nodiscard]] std::optional<answer> begin(const wire::SendBatch& sent, time_point deadline,
+                                            reply_callback& done);
   /// Returns the reply to the attempt that has begun it, and a later attempt that waits for the same.
-  [[nodiscard]] virtual answer finish(batch_id id, int succeeded,
-                                      std::optional<wire::Reply> failure);
-  /// Like `finish` for one whose sends have all succeeded. It does nothing, and returns false, if a later attempt waits.
-  [[nodiscard]] virtual bool try_succeed(batch_id id, int succeeded);
-  virtual void expire(time_point now);
+  [[nodiscard]] answer finish(batch_id id, int succeeded, std::optional<wire::Reply> failure);
+  void expire(time_point now);
 
  private:
   struct batch {
@@ -59,6 +52,7 @@ class batch_ledger : public interface {
     std::size_t operator()(batch_id id) const noexcept { return mix(id.sender, id.number); }
   };
 
+  void forget(const wire::SendBatch& sent);
   /// Null if there is no room for a new one.
   [[nodiscard]] batch* find_or_add(batch_id id);
 

@@ -19,20 +19,36 @@ void call_sequences::assign(open_call& open, const wire::Offer& offer) {
   if (call.identity().predecessor() != 0) call.mutable_identity()->clear_predecessor();
   if (open.is_bound_to_sequence()) return;
   release(open);
-  if (!recognizes_retries(offer)) return;
+  if (recognizes_retries(offer)) open.sequence = reserve(call, 1);
+}
+
+sequence_set::iterator call_sequences::reserve(wire::Call& call, std::size_t count) {
   const auto clock_us =
       static_cast<std::uint64_t>(std::max<std::int64_t>(context_.wall_clock_ms(), 0)) * 1000;
-  last_sequence_ = std::max(last_sequence_ + 1, clock_us);
-  const std::uint64_t key_hash = mix(stable_hash(call.service()), stable_hash(call.key()));
-  const auto own = open_sequences_.emplace(key_hash, last_sequence_).first;
-  const auto oldest = open_sequences_.lower_bound({key_hash, 0});
-  open.sequence = own;
-  wire::Identity& identity = *call.mutable_identity();
+  const std::uint64_t first = std::max(last_sequence_ + 1, clock_us);
+  last_sequence_ = first + count - 1;
+  const bool is_first_attempt = call.identity().sender() == 0;
+  const auto own = add(call, first);
   // Further attempts keep their order by their shared pause.
-  if (identity.sender() == 0 && own != oldest) identity.set_predecessor(std::prev(own)->second);
+  if (is_first_attempt && call.identity().oldest_open() != first)
+    call.mutable_identity()->set_predecessor(std::prev(own)->second);
+  return own;
+}
+
+void call_sequences::adopt(open_call& open) {
+  wire::Call& call = *open.frame.mutable_call();
+  if (const std::uint64_t sequence = call.identity().sequence(); sequence != 0)
+    open.sequence = add(call, sequence);
+}
+
+sequence_set::iterator call_sequences::add(wire::Call& call, std::uint64_t sequence) {
+  const std::uint64_t key_hash = mix(stable_hash(call.service()), stable_hash(call.key()));
+  const auto own = open_sequences_.emplace(key_hash, sequence);
+  wire::Identity& identity = *call.mutable_identity();
   identity.set_sender(members_.self().record.node_id());
-  identity.set_sequence(last_sequence_);
-  identity.set_oldest_open(oldest->second);
+  identity.set_sequence(sequence);
+  identity.set_oldest_open(open_sequences_.lower_bound({key_hash, 0})->second);
+  return own;
 }
 
 // A send may be what ends a process, so it takes no more of them along than a call.

@@ -46,7 +46,7 @@ void incoming_calls::offer(wire::Offer added, const key_limits& limits) {
   added.set_knows_backlogs(is_keyed(added));
   added.set_knows_tag_column(added.kind() == wire::Offer::KEYED_IN_STORE);
   added.set_knows_send_batches(true);
-  added.set_takes_bundles(true);
+  added.set_takes_sends(true);
   if (is_keyed(added)) {
     keyed_service& keys = keyed_.try_emplace(name, parts_, name, slots_, absences_).first->second;
     keys.stored.configure(limits);
@@ -143,6 +143,15 @@ void incoming_calls::serve(wire::Call&& call, const std::stop_token& cancel, rep
                                .may_be_relayed = false,
                                .cancel = cancel});
   }
+  if (local_actors* const actors = context.services.actors();
+      actors != nullptr && call.order().kind() == wire::Order::SETTLE_STREAM) {
+    const wire::StreamQuestion& question = call.order().stream();
+    return done(question.receiver() == parts_.members.self().record.node_id()
+                    ? actors->settle_stream(question)
+                    : misrouted("the member has restarted"));
+  }
+  if (call.has_batch() && call.identity().sequence() != 0 && !is_stored(call.service()))
+    return done(misrouted("the service no longer stores its keys"));
   if (call.has_batch()) return sends_.serve(std::move(call), deadline, cancel, std::move(done));
   execute({std::move(call), deadline, cancel}, std::move(done), std::move(on_chunk));
 }
@@ -276,7 +285,9 @@ void incoming_calls::wake() {
   parts_.context.keys_due = time_point::max();
   for (auto& [name, keys] : keyed_) {
     keys.in_memory.wake();
-    if (is_stored(name)) keys.stored.work().wake();
+    if (!is_stored(name)) continue;
+    keys.stored.commits().wake();
+    keys.stored.work().wake();
   }
 }
 

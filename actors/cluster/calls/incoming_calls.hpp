@@ -46,7 +46,6 @@ class incoming_calls final : private incoming_sends::receivers {
   void forget_stored_keys();
   void apply_clock();
 
-  [[nodiscard]] incoming_sends& sends() noexcept { return sends_; }
   [[nodiscard]] std::size_t size() const { return slots_.size(); }
   [[nodiscard]] std::size_t keys() const;
   using key_reports = std::map<std::string, std::vector<key_report>>;  // by service

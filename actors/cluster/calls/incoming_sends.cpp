@@ -10,38 +10,37 @@ constexpr duration min_time_of_further_sends = std::chrono::seconds(59);
 
 bool stems_from_outbox(const wire::Call& call) { return !call.identity().outbox().empty(); }
 
-}  // namespace
-
-bool incoming_sends::is_valid(const wire::Call& call) {
-  return has_valid_batch(call) && is_message(call);
+// The stored key then lets each send take effect once.
+bool has_identities(const wire::Call& call) {
+  return stems_from_outbox(call) || call.identity().sequence() != 0;
 }
 
-send_series incoming_sends::series_of(wire::Call&& call, time_point deadline, time_point now) {
+// For a valid batch that begins now.
+send_series series_of(wire::Call&& call, time_point deadline, time_point now) {
   auto sends = std::make_shared<received_sends>();
   sends->batch.Swap(call.mutable_batch());
   sends->call.Swap(&call);
   sends->call.clear_batch();
   sends->call.set_signature(sends->batch.signature());
-  const send_times times = times_of(sends->call, deadline, now);
-  return {.sends = std::move(sends), .time = times.of_each, .last_start = times.last_start};
-}
-
-send_times incoming_sends::times_of(const wire::Call& call, time_point deadline, time_point now) {
   const duration time = deadline - batch_reply_time - now;
-  const bool is_late = time < min_time_of_further_sends && !stems_from_outbox(call);
-  return {.of_each = time, .last_start = is_late ? time_point::min() : now + max_batch_time};
+  const bool is_late = time < min_time_of_further_sends && !stems_from_outbox(sends->call);
+  return {.sends = std::move(sends),
+          .time = time,
+          .last_start = is_late ? time_point::min() : now + incoming_sends::max_batch_time};
 }
 
-bool incoming_sends::has_next(const send_series& rest, time_point now) {
+bool has_next(const send_series& rest, time_point now) {
   return rest.first < count_of(rest.sends->batch) && (rest.first == 0 || now <= rest.last_start);
 }
 
+}  // namespace
+
 void incoming_sends::serve(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
                            reply_callback done) {
-  const bool needs_ledger = !stems_from_outbox(call);
+  const bool needs_ledger = !has_identities(call);
   if (needs_ledger && call.batch().receiver() != parts_.members.self().record.node_id())
     return done(misrouted("the member has restarted"));
-  if (!is_valid(call))
+  if (!has_valid_batch(call) || !is_message(call))
     return done(
         rejected({errc::bad_input, "a batch has 1 to 1,024 whole sends, and nothing else"}));
   if (std::optional<batch_ledger::answer> known =
@@ -51,10 +50,6 @@ void incoming_sends::serve(wire::Call&& call, time_point deadline, const std::st
   }
   go_on(running_.insert(running_.end(), {series_of(std::move(call), deadline, parts_.context.now),
                                          cancel, std::move(done)}));
-}
-
-void incoming_sends::take_over(send_series rest, reply_callback done) {
-  serve_next_alone(running_.insert(running_.end(), {std::move(rest), {}, std::move(done)}));
 }
 
 void incoming_sends::go_on(position running) {
@@ -68,7 +63,7 @@ void incoming_sends::go_on(position running) {
   };
   const wire::Call& call = known.rest.sends->call;
   const bool is_plain =
-      !known.cancel.stop_possible() && !call.needs_state() && !stems_from_outbox(call);
+      !known.cancel.stop_possible() && !call.needs_state() && !has_identities(call);
   if (!is_plain || !keys_.run_sends(known.rest, std::move(done))) serve_next_alone(running);
 }
 
@@ -108,7 +103,7 @@ void incoming_sends::end_alone(position running, int index, wire::Reply&& reply)
 void incoming_sends::finish(position running, std::optional<wire::Reply> failure) {
   const send_series& rest = running->rest;
   batch_ledger::answer outcome;
-  if (stems_from_outbox(rest.sends->call)) {
+  if (has_identities(rest.sends->call)) {
     wire::BatchOutcome& shown = *outcome.reply.mutable_batch();
     shown.set_succeeded(static_cast<std::uint32_t>(rest.first));
     if (failure) *shown.mutable_failure() = *std::move(failure);

@@ -9,13 +9,7 @@
 
 namespace troupe::cluster {
 
-/// Of the sends of a batch.
-struct send_times {
-  duration of_each{0};
-  time_point last_start = {};  // of all but the first
-};
-
-/// Executes each `SendBatch` that the `batch_ledger` lets begin, and those of outboxes. A send begins when the one before it has ended or has released
+/// Executes each `SendBatch` that the `batch_ledger` lets begin, and those for stored keys. A send begins when the one before it has ended or has released
 /// its key, so other senders get their turns between the two. A batch ends at its first failure, or after `max_batch_time`.
 class incoming_sends {
  public:
@@ -27,26 +21,16 @@ class incoming_sends {
    public:
     /// See `local_actors::run_sends`. After false, `done` is not called.
     [[nodiscard]] virtual bool run_sends(send_series series, series_callback done) = 0;
-    /// For one send, as if it had come alone. A success does not come before it returns.
+    /// For one send, as if it had come alone. Only a repetition may succeed before it returns.
     virtual void serve_alone(arriving_call&& arriving, reply_callback done) = 0;
   };
 
   incoming_sends(cluster_parts parts, receivers& keys)
-      : parts_(parts), keys_(keys), ledger_(*parts.context.batches) {}
-
-  [[nodiscard]] static bool is_valid(const wire::Call& call);
-  /// For a valid one that begins now.
-  [[nodiscard]] static send_series series_of(wire::Call&& call, time_point deadline,
-                                             time_point now);
-  [[nodiscard]] static send_times times_of(const wire::Call& call, time_point deadline,
-                                           time_point now);
-  [[nodiscard]] static bool has_next(const send_series& rest, time_point now);
+      : parts_(parts), keys_(keys), ledger_(parts.context.settings) {}
 
   /// May call `done` before it returns.
   void serve(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
              reply_callback done);
-  /// For a batch that a link has begun, and whose next send could not enter its mailbox.
-  void take_over(send_series rest, reply_callback done);
   void tick();
 
  private:
@@ -70,7 +54,7 @@ class incoming_sends {
 
   cluster_parts parts_;
   receivers& keys_;
-  batch_ledger& ledger_;
+  batch_ledger ledger_;
   std::list<batch> running_;
 };
 

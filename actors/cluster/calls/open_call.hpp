@@ -20,6 +20,8 @@ class attempt_observer : public interface {
   [[nodiscard]] virtual std::uint64_t begin(const std::string& target, time_point now) = 0;
   /// Is not called for attempts that are under way when the call ends.
   virtual void end(std::uint64_t span, errc code, bool has_reply, time_point now) = 0;
+  /// The call has ended. Nothing may follow.
+  virtual void finish(errc code) = 0;
 };
 
 /// A `batched_send` that waits.
@@ -30,35 +32,31 @@ struct queued_send {
   std::uint64_t trace_low = 0;
   std::unique_ptr<wire::TracePosition> position = {};
   std::shared_ptr<attempt_observer> observer = {};
-  std::uint64_t span = 0;  // of its latest attempt
+  std::uint64_t span = 0;      // of its latest attempt
+  bool was_lost = false;       // with a process or a commit, so it may have run
+  std::uint64_t sequence = 0;  // under which a stored key may have it
+
+  /// Begins the span of an attempt.
+  [[nodiscard]] batched_send begin_attempt(const std::string& member, time_point now) {
+    if (observer) {
+      if (!position) position = std::make_unique<wire::TracePosition>();
+      position->set_span(span = observer->begin(member, now));
+    }
+    return view();
+  }
+  [[nodiscard]] batched_send view() const {
+    return {payload, request_id, trace_high, trace_low, position.get()};
+  }
 };
 
 using send_queue = std::deque<queued_send, detail::spare_allocator<queued_send>>;
 
-/// Sends that follow each other to one receiver, and differ only in their payloads and ids. Their senders add to it
-/// until its turn comes, so that the cluster's actor gets one message for all.
+/// Sends that follow each other to one receiver, and differ only in their payloads and ids.
 class send_group : public interface {
  public:
-  /// No further send is added. The sends belong to the caller's thread from now on.
-  [[nodiscard]] virtual send_queue& close() = 0;
+  [[nodiscard]] virtual send_queue& sends() = 0;
   /// Removes the first `count` sends, which have all ended in this way.
   virtual void end(std::size_t count, const error& problem) = 0;
-};
-
-/// The process that gets a batch.
-struct batch_receiver {
-  std::string member = {};
-  std::uint64_t node_id = 0;
-  bool is_repeatable = false;  // Another process may get it after a loss.
-};
-
-/// The first attempt at a batch, which a link has made.
-struct begun_batch {
-  std::uint64_t id = 0;
-  time_point deadline;
-  batch_receiver receiver;
-  std::size_t count = 0;  // of its sends
-  wire::Reply reply = {};
 };
 
 struct call_request {
@@ -80,14 +78,14 @@ struct call_request {
   error local_rejection = {};
   std::stop_token cancel = {};  // It may be stopped only within `cluster_state::run`.
   std::shared_ptr<attempt_observer> observer = {};
-  chunk_callback on_chunk = {};    // Its `taken` may be called only within `cluster_state::run`.
-  std::uint64_t after_send = 0;    // Unless it is 0, the call waits for `resume` with this number.
-  std::size_t earlier_losses = 0;  // members that were lost with it in a batch
-  // Later messages of this node to its receiver follow it through the actor, until it has left the node or has ended.
+  chunk_callback on_chunk = {};  // Its `taken` may be called only within `cluster_state::run`.
+  std::uint64_t after_send = 0;  // Unless it is 0, the call waits for `resume` with this number.
+  // The name and the node id of a member that may have run it in a batch or a stream.
+  std::optional<std::pair<std::string, std::uint64_t>> lost_with = {};
+  // Later messages of this node to its receiver follow it, until it has left the node or has ended. See `send_order`.
   std::shared_ptr<void> order_mark = {};
   std::shared_ptr<send_group> sends =
       {};  // for `outgoing_sends`; `call` has what they have in common
-  std::shared_ptr<begun_batch> begun = {};  // of those sends
 
   /// Like that of a Protobuf message: `call` keeps its memory.
   void Clear();  // NOLINT(readability-identifier-naming)
@@ -105,13 +103,14 @@ inline void call_request::Clear() {
   cancel = {};
   observer.reset();
   on_chunk = nullptr;
-  after_send = earlier_losses = 0;
+  after_send = 0;
+  lost_with.reset();
   order_mark.reset();
   sends.reset();
-  begun.reset();
 }
 
-using sequence_set = std::set<std::pair<std::uint64_t, std::uint64_t>>;  // by the hashes of keys
+using sequence_set =
+    std::multiset<std::pair<std::uint64_t, std::uint64_t>>;  // by the hashes of keys
 
 struct call_attempt {
   std::string hop;  // the target, or the member that relays

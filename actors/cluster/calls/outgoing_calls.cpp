@@ -92,7 +92,11 @@ void outgoing_calls::start(call_request&& request) {
   }
   open_call& open = insert(++last_id_, std::move(request));
   const wire::Call& call = open.frame.call();
-  open.losses = open.request.earlier_losses;
+  if (open.request.lost_with) {
+    open.losses = 1;
+    open.lost_processes.insert(*open.request.lost_with);
+    sequences_.adopt(open);
+  }
   budget_.first_attempt(context_.now);
   if (open.request.local_rejection) {
     open.may_have_run = open.request.local_rejection.may_have_run;

@@ -46,6 +46,7 @@ class outgoing_calls {
   }
   /// With those of the links.
   [[nodiscard]] std::size_t size() const { return slots_.size() + own_sends_; }
+  [[nodiscard]] call_sequences& sequences() noexcept { return sequences_; }
   [[nodiscard]] member_choice& choice() noexcept { return choice_; }
   [[nodiscard]] call_invalidations& invalidations() noexcept { return invalidations_; }
 

@@ -4,12 +4,15 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace troupe::cluster {
 namespace {
 
 constexpr duration first_send_pause = std::chrono::milliseconds(2);
+// Each write of the key has the numbers of all of them.
+constexpr std::size_t max_sends_to_stored_key = 64;
 
 /// Null if there is a choice.
 const provider* only_receiver(const wire::Call& call, const service_placement& placement) {
@@ -25,10 +28,6 @@ const provider* only_receiver(const wire::Call& call, const service_placement& p
   return found;
 }
 
-batched_send as_batched(const queued_send& send) {
-  return {send.payload, send.request_id, send.trace_high, send.trace_low, send.position.get()};
-}
-
 errc code_of_send(std::size_t index, const wire::Reply& reply) {
   const std::size_t succeeded = reply.batch().succeeded();
   if (index < succeeded) return errc::none;
@@ -42,14 +41,18 @@ std::size_t sends_in(const wire::BatchOutcome& outcome) {
 }
 
 /// Turns a copy of the call of a group into one that brings its first sends. Returns the batch, which still lacks its ids.
-wire::SendBatch& make_batch(wire::Call& call, const batch_receiver& receiver, send_queue& sends,
+wire::SendBatch& make_batch(wire::Call& call, const std::string& member, send_queue& sends,
                             std::size_t max_count, time_point now) {
-  call.set_target(receiver.member);
+  call.set_target(member);
   wire::SendBatch& batch = *call.mutable_batch();
   batch.set_signature(call.signature());
   call.set_signature("sends");
-  batch.set_receiver(receiver.node_id);
-  add_sends(batch, receiver.member, sends, extent_of(sends, max_count).count, now);
+  std::size_t bytes = 0;
+  for (queued_send& send : sends | std::views::take(max_count)) {
+    bytes += send.payload.size() + bytes_of_send_ids;
+    if (count_of(batch) > 0 && bytes > max_bytes_of_sends) break;
+    add_send(batch, send.begin_attempt(member, now));
+  }
   return batch;
 }
 
@@ -69,41 +72,9 @@ void end_spans(const send_queue& sends, std::size_t count, const wire::Reply& re
 
 }  // namespace
 
-std::optional<batch_receiver> batch_receiver_of(const provider& target) {
-  if (stores_keys(target)) return std::nullopt;
-  return batch_receiver{target.node->name(), target.node->record.node_id(),
-                        target.offer->repeatable() && !can_be_watched(*target.offer)};
-}
-
-batch_extent extent_of(const send_queue& sends, std::size_t max_count) {
-  batch_extent extent;
-  for (const queued_send& send : sends) {
-    const std::size_t bytes = extent.bytes + send.payload.size() + bytes_of_send_ids;
-    if (extent.count == max_count || (extent.count > 0 && bytes > max_bytes_of_sends)) break;
-    extent = {extent.count + 1, bytes};
-  }
-  return extent;
-}
-
-void add_sends(wire::SendBatch& batch, const std::string& member, send_queue& sends,
-               std::size_t count, time_point now) {
-  for (auto send = sends.begin(); count > 0; --count, ++send) {
-    if (send->observer) {
-      if (!send->position) send->position = std::make_unique<wire::TracePosition>();
-      send->position->set_span(send->span = send->observer->begin(member, now));
-    }
-    add_send(batch, as_batched(*send));
-  }
-}
-
 void outgoing_sends::start(call_request&& request) {
-  send_queue& sends = request.sends->close();
-  const std::shared_ptr<const begun_batch> begun = std::move(request.begun);
-  const auto open = open_.insert(open_.end(), {.request = std::move(request), .sends = sends});
-  if (!begun) return attempt(open);
-  turn& current = open->current.emplace(
-      turn{.batch = begun->id, .deadline = begun->deadline, .receiver = begun->receiver});
-  receive(open, current, begun->count, begun->reply);
+  send_queue& sends = request.sends->sends();
+  attempt(open_.insert(open_.end(), {.request = std::move(request), .sends = sends}));
 }
 
 bool outgoing_sends::advance() {
@@ -118,12 +89,19 @@ void outgoing_sends::forget_gone_members() {
   });
 }
 
-std::optional<batch_receiver> outgoing_sends::batch_receiver_for(const wire::Call& call) const {
+std::optional<outgoing_sends::batch_receiver> outgoing_sends::batch_receiver_for(
+    const wire::Call& call) const {
   const service_placement* const placement = parts_.directory.find(call.service());
   if (placement == nullptr || parts_.members.self().record.state() == wire::Member::JOINING)
     return std::nullopt;
   const provider* const found = only_receiver(call, *placement);
-  return found == nullptr ? std::nullopt : batch_receiver_of(*found);
+  if (found == nullptr) return std::nullopt;
+  const bool is_stored = stores_keys(*found);
+  if (is_stored && (!found->offer->takes_sends() || !recognizes_retries(*found->offer) ||
+                    call.has_identity() || call.needs_state()))
+    return std::nullopt;
+  return batch_receiver{found->node->name(), found->node->record.node_id(),
+                        repeats_lost_sends(*found->offer), is_stored};
 }
 
 bool outgoing_sends::is_still_served(const turn& current, const std::string& service) const {
@@ -135,6 +113,8 @@ bool outgoing_sends::is_still_served(const turn& current, const std::string& ser
 }
 
 void outgoing_sends::attempt(position open) {
+  if (open->reserved && (open->sends.empty() || open->sends.front().sequence == 0))
+    parts_.calls.sequences().release(*std::exchange(open->reserved, std::nullopt));
   if (open->sends.empty()) {
     const reply_callback done = std::move(open->request.done);
     open_.erase(open);
@@ -148,7 +128,7 @@ void outgoing_sends::attempt(position open) {
   const time_point now = parts_.context.now;
   turn& current =
       open->current ? *open->current
-                    : open->current.emplace(turn{.batch = last_batch_ += 2,
+                    : open->current.emplace(turn{.batch = ++last_batch_,
                                                  .deadline = now + duration(call.remaining_ns())});
   if (now >= current.deadline) {
     const error& reason = current.wait_reason;
@@ -158,12 +138,16 @@ void outgoing_sends::attempt(position open) {
   if (current.unsettled > 0 && !is_still_served(current, call.service())) {
     if (!current.receiver.is_repeatable)
       return give_up(open, current.unsettled, lost_link(current.receiver.member));
-    open->repeated = current.unsettled;
+    for (queued_send& lost : open->sends | std::views::take(current.unsettled))
+      lost.was_lost = true;
+    open->loser = current.receiver;
   }
-  if (open->repeated > 0) return send_alone(open, current);
+  if (open->sends.front().was_lost) return send_alone(open, current);
   if (current.unsettled == 0) {
     std::optional<batch_receiver> receiver = batch_receiver_for(call);
-    if (!receiver || current.is_too_large) return send_alone(open, current);
+    if (!receiver || current.is_too_large ||
+        (receiver->is_stored && std::min(open->window, open->sends.size()) == 1))
+      return send_alone(open, current);
     current.receiver = *std::move(receiver);
   }
   send_batch(open, current);
@@ -172,32 +156,42 @@ void outgoing_sends::attempt(position open) {
 void outgoing_sends::send_alone(position open, turn& current) {
   queued_send& first = open->sends.front();
   wire::Call call = open->request.call;
-  set_send(call, as_batched(first));
-  const std::size_t earlier_losses = std::min<std::size_t>(open->repeated, 1);
-  open->repeated -= earlier_losses;
+  set_send(call, first.view());
+  if (first.sequence != 0) call.mutable_identity()->set_sequence(first.sequence);
+  std::optional<std::pair<std::string, std::uint64_t>> lost_with;
+  if (first.was_lost) lost_with.emplace(open->loser.member, open->loser.node_id);
   parts_.calls.start({.call = std::move(call),
                       .deadline = current.deadline,
                       .done =
                           [this, open](const wire::Reply& reply) {
                             const error problem = error_in(reply);
                             open->request.sends->end(sends_that_share(problem, 1, *open), problem);
+                            if (!problem) open->window = std::max<std::size_t>(open->window, 2);
                             end_turn(open, {});
                           },
                       .cancel = open->request.cancel,
                       .observer = first.observer,
-                      .earlier_losses = earlier_losses});
+                      .lost_with = std::move(lost_with)});
 }
 
 // A further attempt brings only the first send. That is enough to learn the outcome of all.
 void outgoing_sends::send_batch(position open, turn& current) {
   wire::Call call = open->request.call;
-  wire::SendBatch& batch = make_batch(call, current.receiver, open->sends,
-                                      current.pauses > 0 ? 1 : open->window, parts_.context.now);
-  batch.set_sender(parts_.members.self().record.node_id());
-  batch.set_id(current.batch);
-  batch.set_losses(current.losses);
-  add_confirmations(batch, confirmed_[current.receiver.member]);
+  const batch_receiver& receiver = current.receiver;
+  const std::size_t window =
+      std::min(open->window, receiver.is_stored ? max_sends_to_stored_key : SIZE_MAX);
+  wire::SendBatch& batch = make_batch(call, receiver.member, open->sends,
+                                      current.pauses > 0 ? 1 : window, parts_.context.now);
   const auto count = static_cast<std::size_t>(count_of(batch));
+  if (receiver.is_stored) {
+    open->reserved = parts_.calls.sequences().reserve(call, count);
+  } else {
+    batch.set_sender(parts_.members.self().record.node_id());
+    batch.set_receiver(receiver.node_id);
+    batch.set_id(current.batch);
+    batch.set_losses(current.losses);
+    add_confirmations(batch, confirmed_[receiver.member]);
+  }
   parts_.calls.start(
       {.call = std::move(call),
        .deadline = current.deadline + batch_reply_time,
@@ -210,6 +204,7 @@ void outgoing_sends::send_batch(position open, turn& current) {
 void outgoing_sends::receive(position open, turn& current, std::size_t count,
                              const wire::Reply& reply) {
   end_spans(open->sends, count, reply, parts_.context.now);
+  if (open->reserved) return receive_from_store(open, (*open->reserved)->second, count, reply);
   error problem = error_in(reply);
   if (reply.has_batch() || !reply.not_run()) current.unsettled = std::max(current.unsettled, count);
   if (reply.has_batch() || !problem) return settle(open, current, reply.batch());
@@ -224,6 +219,32 @@ void outgoing_sends::receive(position open, turn& current, std::size_t count,
     parts_.context.count(event::retry);
   }
   pause(open, current, std::move(problem));
+}
+
+// What has not ended goes on alone, since the rules for calls to stored keys are those of `outgoing_calls`.
+void outgoing_sends::receive_from_store(position open, std::uint64_t first, std::size_t count,
+                                        const wire::Reply& reply) {
+  const wire::BatchOutcome& outcome = reply.batch();
+  const std::size_t tried = sends_in(outcome);
+  const bool is_valid = tried > 0 && tried <= count;
+  const std::size_t succeeded = is_valid ? outcome.succeeded() : 0;
+  const wire::Reply& failed = outcome.failure();
+  const error problem = is_valid ? error_in(failed) : error();
+  const bool may_have_run = is_valid
+                                ? failed.commit_unknown() || problem.code == errc::deadline_exceeded
+                                : !reply.not_run();
+  for (std::size_t index = succeeded; may_have_run && index < count; ++index) {
+    open->sends[index].was_lost = true;
+    open->sends[index].sequence = first + index;
+  }
+  open->loser = open->current.value().receiver;
+  if (may_have_run) parts_.context.count(event::retry);
+  if (is_valid && open->loser.member != parts_.members.self().name())
+    parts_.context.count(event::call_sent, tried - 1);
+  const bool stays = !is_valid || (problem && (comes_again(failed) || failed.commit_unknown()));
+  open->window = stays ? 1 : 2 * tried;
+  open->request.sends->end(succeeded, {});
+  problem && !stays ? give_up(open, 1, problem) : end_turn(open, {});
 }
 
 // The member keeps the outcome of a batch that was repeated, because a lost attempt may still arrive.

@@ -9,19 +9,17 @@
 
 namespace troupe::cluster {
 
-/// `nullopt` if it takes each send alone.
-[[nodiscard]] std::optional<batch_receiver> batch_receiver_of(const provider& target);
-[[nodiscard]] batch_extent extent_of(const send_queue& sends, std::size_t max_count);
-/// Adds the first `count` sends, and begins the spans of their attempts.
-void add_sends(wire::SendBatch& batch, const std::string& member, send_queue& sends,
-               std::size_t count, time_point now);
+/// Whether another process may get a send that was lost with this one.
+[[nodiscard]] inline bool repeats_lost_sends(const wire::Offer& offer) {
+  return offer.repeatable() && !can_be_watched(offer);
+}
 
-/// Delivers the sends of a `send_group` in their order. They travel in batches, of which one is under way.
-/// A stored key, and a service that several members run, get one call for each.
+/// Delivers the sends of a `send_group` that no stream takes. They travel in batches, of which one is under way.
+/// A service that several members run gets one call for each.
 ///
 /// If the reply to a batch is lost, the batch comes again to the same process, which has kept its outcome. So each send
 /// takes effect once. If that process is gone, the whole batch counts as lost, unless it was for a service that allows
-/// a second attempt.
+/// a second attempt. A stored key knows each send by its number instead, so after a loss they go alone, to any owner.
 class outgoing_sends {
  public:
   explicit outgoing_sends(cluster_parts parts) : parts_(parts) {}
@@ -37,6 +35,13 @@ class outgoing_sends {
   }
 
  private:
+  /// The process that gets a batch.
+  struct batch_receiver {
+    std::string member = {};
+    std::uint64_t node_id = 0;
+    bool is_repeatable = false;
+    bool is_stored = false;
+  };
   /// The attempts at the first send of a group.
   struct turn {
     std::uint64_t batch = 0;
@@ -52,8 +57,9 @@ class outgoing_sends {
     call_request request;
     send_queue& sends;
     std::size_t window = max_batch_sends;
-    std::size_t repeated = 0;  // sends of a batch that was lost with its process. They go alone.
     std::optional<turn> current = {};
+    std::optional<sequence_set::iterator> reserved = {};  // while its first sends have numbers
+    batch_receiver loser = {};                            // of those that were lost
   };
   using position = std::list<delivery>::iterator;
 
@@ -63,6 +69,8 @@ class outgoing_sends {
   void send_alone(position open, turn& current);
   void send_batch(position open, turn& current);
   void receive(position open, turn& current, std::size_t count, const wire::Reply& reply);
+  void receive_from_store(position open, std::uint64_t first, std::size_t count,
+                          const wire::Reply& reply);
   void settle(position open, turn& current, const wire::BatchOutcome& outcome);
   void pause(position open, turn& current, error reason);
   [[nodiscard]] static std::size_t sends_that_share(const error& problem, std::size_t count,
@@ -74,7 +82,7 @@ class outgoing_sends {
   std::list<delivery> open_;
   std::multimap<time_point, position> due_;
   std::map<std::string, std::vector<std::uint64_t>> confirmed_;  // by member, for its next batch
-  std::uint64_t last_batch_ = 0;                                 // The odd numbers are for links.
+  std::uint64_t last_batch_ = 0;
 };
 
 }  // namespace troupe::cluster

@@ -58,6 +58,10 @@ void set_send(wire::Call& call, const batched_send& send) {
 
 void set_send(wire::Call& call, const wire::SendBatch& batch, int index) {
   set_send(call, send_at(batch, index));
+  if (const std::uint64_t first = call.identity().sequence(); first != 0 && index > 0) {
+    call.mutable_identity()->set_sequence(first + static_cast<std::uint64_t>(index));
+    call.mutable_identity()->clear_predecessor();
+  }
   if (batch.outbox_positions().empty()) return;
   wire::Identity& identity = *call.mutable_identity();
   identity.set_outbox_position(batch.outbox_positions(index));

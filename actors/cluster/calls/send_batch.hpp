@@ -22,12 +22,6 @@ struct batched_send {
   const wire::TracePosition* position = nullptr;
 };
 
-/// Of the first sends of a group that fit into one batch.
-struct batch_extent {
-  std::size_t count = 0;
-  std::size_t bytes = 0;
-};
-
 void add_send(wire::SendBatch& batch, const batched_send& send);
 [[nodiscard]] inline int count_of(const wire::SendBatch& batch) { return batch.ends_size(); }
 /// Whether it has 1 to `max_batch_sends` whole sends.

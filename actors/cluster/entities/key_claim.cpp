@@ -21,6 +21,8 @@ void leave_out_unchanged_rows(key_claim& claim, store_request& write) {
 
 result<key_claim> key_claim::load(store_response stored, const cluster_context& context,
                                   key_record& record) {
+  const present_rows present{stored.value.has_value(), stored.rows.contains("timers"),
+                             stored.rows.contains(kept_requests::senders_row)};
   const auto pending = decode_work(stored.rows["timers"]);
   if (!pending) return pending.error();
   auto kept = kept_requests::read(stored.rows);
@@ -35,7 +37,8 @@ result<key_claim> key_claim::load(store_response stored, const cluster_context& 
                   .outbox = std::move(outbox),
                   .inherited = std::move(inherited),
                   .watches = recorded_watches(stored.rows),
-                  .has_work_row = has_work_row};
+                  .has_work_row = has_work_row,
+                  .present = present};
   claim.apply_clock(record, context);
   claim.note_record(record);
   return claim;
@@ -93,6 +96,8 @@ store_request key_claim::take_write(const std::string& service, key_record recor
   requests.save(context.wall_clock_ms(), row.empty() && !has_state, write.rows);
   if (std::exchange(has_work_row, !row.empty()) || !row.empty()) write.timers = std::move(row);
   leave_out_unchanged_rows(*this, write);
+  write.present = std::exchange(present, {has_state, present.timers || write.timers, true});
+  if (write.kind == action::erase_key) present.timers = false;
   return write;
 }
 

@@ -53,6 +53,7 @@ struct key_claim {
   bool has_state = false;
   bool has_record = false;    // a state, a worker or a timer
   bool has_work_row = false;  // The row `timers` is not empty.
+  present_rows present = {};
   row_digest work_row = {};
   row_digest senders_row = {};
 };

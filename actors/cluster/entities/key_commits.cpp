@@ -239,6 +239,9 @@ void key_commits::await_write(stored_key& key, const request_ptr& request, wire:
                               bool erases) const {
   key.claim->requests.record(request->identity, reply, keys_.parts().context.wall_clock_ms(),
                              erases, key.claim->changes.rows);
+  const time_point now = keys_.parts().context.now;
+  key.has_quick_turns = now - std::exchange(key.last_turn, now) < max_gap_of_turns;
+  key.next.first_turn = std::min(key.next.first_turn, now);
   add(key, need::write, request, std::move(reply));
 }
 
@@ -278,7 +281,31 @@ void key_commits::begin(const key_ptr& key) {
     return keys_.drop(key, problem.text);
   if (key->read) return read_rows(key, *std::exchange(key->read, std::nullopt));
   if (key->next.work == need::fence) return check_fence(key);
+  if (gathers(key)) return;
   if (std::exchange(key->next.has_refilled, true) || !begin_refill(key)) write(key);
+}
+
+// On a quick disk, a commit would otherwise end after a few turns.
+bool key_commits::gathers(const key_ptr& key) {
+  const key_commit& next = key->next;
+  if (!keys_.limits().pipelined_commits || !key->has_quick_turns ||
+      next.first_turn == time_point::max() || key->open <= next.replies.size() ||
+      next.replies.size() >= max_gathered_turns)
+    return false;
+  cluster_context& context = keys_.parts().context;
+  const time_point due =
+      std::min(key->last_turn + max_gap_of_turns, next.first_turn + max_gather_time);
+  if (context.now >= due) return false;
+  if (!std::exchange(key->awaits_wake, true)) gathering_.push_back(key);
+  context.wake_keys_by(due);
+  return true;
+}
+
+void key_commits::wake() {
+  for (const key_ptr& key : std::exchange(gathering_, {})) {
+    key->awaits_wake = false;
+    keys_.advance(key);
+  }
 }
 
 void key_commits::abandon(stored_key& key, const std::string& reason) {

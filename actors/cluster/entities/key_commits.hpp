@@ -22,6 +22,11 @@ class key_commits {
   /// A former owner must not repeat a send after the rows by which its receiver knows it have expired.
   static constexpr duration claim_trust_time = vacant_key_retention / 6;
 
+  /// With `pipelined_commits`, a write waits for the messages in the mailbox while their turns are quick, within these limits.
+  static constexpr duration max_gap_of_turns = std::chrono::milliseconds(1);
+  static constexpr duration max_gather_time = std::chrono::milliseconds(5);
+  static constexpr std::size_t max_gathered_turns = 32;
+
   explicit key_commits(stored_keys& keys) : keys_(keys) {}
 
   /// For a message that has left the mailbox.
@@ -41,6 +46,8 @@ class key_commits {
 
   /// Begins the next request of the key to the store, unless one runs.
   void begin(const key_ptr& key);
+  /// To be called at `cluster_context::keys_due`.
+  void wake();
   /// For a key that has ended: what has not gone to the store fails.
   void abandon(stored_key& key, const std::string& reason);
   /// Of a write, or 0 if there was none lately.
@@ -59,6 +66,8 @@ class key_commits {
                                             const error& problem) const;
   void await_write(stored_key& key, const request_ptr& request, wire::Reply&& reply,
                    bool erases) const;
+  /// Whether the next write waits for further turns.
+  [[nodiscard]] bool gathers(const key_ptr& key);
   void read_rows(const key_ptr& key, stored_key::row_read wanted);
   [[nodiscard]] bool begin_refill(const key_ptr& key);
   /// Lets out the effects of its requests, and then their replies.
@@ -71,6 +80,7 @@ class key_commits {
   stored_keys& keys_;
   detail::usual_time commit_time_;
   time_point last_commit_;
+  std::vector<key_ptr> gathering_;
 };
 
 }  // namespace troupe::cluster

@@ -17,18 +17,17 @@ class notice_group final : public send_group {
         is_recorded_(call.identity().needs_watch()),
         on_undelivered_(std::move(on_undelivered)) {}
 
-  [[nodiscard]] send_queue& close() override { return sends; }
+  [[nodiscard]] send_queue& sends() override { return sends_; }
   void end(std::size_t count, const error& problem) override {
-    sends.erase(sends.begin(), sends.begin() + static_cast<std::ptrdiff_t>(count));
+    sends_.erase(sends_.begin(), sends_.begin() + static_cast<std::ptrdiff_t>(count));
     if (is_recorded_ && !ends_watch(problem)) return on_undelivered_();
     // A notice that nobody needs is no lost message.
     if (problem && !is_caused_by(failure_cause::ended_actor, problem))
       actors_.count_losses(service_, problem, count);
   }
 
-  send_queue sends;
-
  private:
+  send_queue sends_;
   local_actors& actors_;
   const std::string service_;
   const bool is_recorded_;
@@ -69,7 +68,7 @@ void notice_queue::advance() {
     for (; !waiting_.empty() && counted.size() < max_batch_sends &&
            is_same_watcher(waiting_.front().watcher, call);
          waiting_.pop_front()) {
-      group->sends.push_back({std::move(waiting_.front().payload)});
+      group->sends().push_back({std::move(waiting_.front().payload)});
       counted.push_back(std::move(waiting_.front().counted));
     }
     open_ += counted.size();

@@ -38,6 +38,7 @@ struct key_commit {
   std::vector<std::pair<request_ptr, wire::Reply>> replies = {};
   turn_outputs outputs = {};
   bool has_refilled = false;  // the outbox
+  time_point first_turn = time_point::max();
 };
 
 /// What the cluster keeps of a stored key, for one claim. The key itself, with its state, mailbox and timers, is `memory`.
@@ -87,6 +88,9 @@ struct stored_key {
   // One request to the store runs at a time, and what ends meanwhile shares the next.
   key_commit::need running = key_commit::need::nothing;  // `fence` stands for any read.
   key_commit next = {};
+  time_point last_turn = {};
+  bool has_quick_turns = false;  // These two are for `key_commits::gathers`.
+  bool awaits_wake = false;
   std::optional<row_read> read = {};  // of an order; it goes first
 
   std::optional<due_timer> due = {};

@@ -19,7 +19,7 @@ constexpr duration review_period = std::chrono::minutes(1);
 // The address of an actor may arrive before the record of its member.
 constexpr int intervals_for_offer = 15;
 
-// It equals `open_messages::receiver_hash`.
+// It equals `send_order::receiver_hash`.
 std::uint64_t actor_hash(const std::string& service, const std::string& key) {
   return mix(stable_hash(service), stable_hash(key));
 }

@@ -34,28 +34,41 @@ char* frame_stream::send_in_place(std::size_t size, bool keeps_order) {
   if (size > piece_bytes || (keeps_order && !waiting_.empty())) return nullptr;
   unconfirmed_bytes_ += size;
   write_header(segment::message, size);
-  output_.append(size, '\0');
+  const std::size_t end = output_.size() + size;
+  output_.resize_and_overwrite(end, [end](char* /*bytes*/, std::size_t /*size*/) { return end; });
   return output_.data() + (output_.size() - size);
 }
 
 void frame_stream::send(std::string message, bool keeps_order) {
   if (char* const target = send_in_place(message.size(), keeps_order))
     return void(message.copy(target, message.size()));
-  waiting_bytes_ += message.size();
-  waiting_.push_back(std::move(message));
+  send(std::move(message), nullptr);
+}
+
+void frame_stream::send(std::string head, shared_body body) {
+  waiting_bytes_ += head.size() + (body ? body->size() : 0);
+  waiting_.push_back({std::move(head), std::move(body)});
   send_pieces();
 }
 
 void frame_stream::send_pieces() {
   while (!waiting_.empty() && pieces_.has_room()) {
     pieces_.record_send(now_);
-    const auto piece = std::string_view(waiting_.front()).substr(waiting_offset_, piece_bytes);
-    waiting_offset_ += piece.size();
-    waiting_bytes_ -= piece.size();
-    const bool is_last = waiting_offset_ == waiting_.front().size();
-    write(is_last ? segment::last_piece : segment::piece, piece);
+    const std::string_view head = waiting_.front().head;
+    const std::string_view body = waiting_.front().body ? *waiting_.front().body : std::string_view();
+    const std::size_t in_head = std::min(waiting_offset_, head.size());
+    const std::string_view of_head = head.substr(in_head, piece_bytes);
+    const std::string_view of_body =
+        body.substr(waiting_offset_ - in_head, piece_bytes - of_head.size());
+    const std::size_t size = of_head.size() + of_body.size();
+    waiting_offset_ += size;
+    waiting_bytes_ -= size;
+    const bool is_last = waiting_offset_ == head.size() + body.size();
+    write_header(is_last ? segment::last_piece : segment::piece, size);
+    output_.append(of_head).append(of_body);
     if (!is_last) continue;
     waiting_.pop_front();
+    ++dequeued_;
     waiting_offset_ = 0;
   }
 }
@@ -90,7 +103,10 @@ void frame_stream::keep(std::string_view bytes) {
 }
 
 result<std::optional<std::string_view>> frame_stream::next(std::size_t max_bytes) {
-  if (!last_large_.empty()) std::string().swap(last_large_);
+  if (!last_large_.empty()) {
+    std::string().swap(last_large_);
+    std::string().swap(last_body_);
+  }
   for (;;) {
     std::string_view& unread = unread_bytes();
     if (unread.size() < header_bytes) break;
@@ -99,7 +115,7 @@ result<std::optional<std::string_view>> frame_stream::next(std::size_t max_bytes
     if (unread.starts_with("\x16\x03"))
       return error{errc::bad_input, "it uses TLS, and this node does not"};
     if (std::clamp(kind, segment::message, segment::messages_read) != kind) return foreign_bytes();
-    const auto total = size + (kind == segment::message ? 0 : assembled_.size());
+    const auto total = size + (kind == segment::message ? 0 : assembled_.size() + (body_ ? body_->size() : 0));
     if (size > piece_bytes || total > max_bytes) {
       return error{errc::too_large, concat({"it announces ", std::to_string(total),
                                             " bytes, which is more than it may send"})};
@@ -113,6 +129,17 @@ result<std::optional<std::string_view>> frame_stream::next(std::size_t max_bytes
   return std::nullopt;
 }
 
+// The next large message probably has the size of the last.
+void frame_stream::assemble(std::string_view piece) {
+  if (assembled_.empty()) {
+    const std::size_t head_bytes = find_body_ != nullptr ? find_body_(piece) : 0;
+    assembled_ = piece.substr(0, head_bytes);
+    piece.remove_prefix(head_bytes);
+    (head_bytes > 0 ? body_.emplace() : assembled_).reserve(last_large_bytes_);
+  }
+  (body_ ? *body_ : assembled_) += piece;
+}
+
 result<std::optional<std::string_view>> frame_stream::handle(segment kind,
                                                              std::string_view content) {
   switch (kind) {
@@ -123,11 +150,11 @@ result<std::optional<std::string_view>> frame_stream::handle(segment kind,
       return content;
     case segment::piece:
     case segment::last_piece:
-      if (assembled_.empty()) assembled_.reserve(last_large_bytes_);
-      assembled_ += content;
+      assemble(content);
       write(segment::piece_read);
       if (kind == segment::piece) break;
-      last_large_bytes_ = assembled_.size();
+      last_large_bytes_ = body_ ? body_->size() : assembled_.size();
+      last_body_ = std::exchange(body_, std::nullopt).value_or(std::string());
       last_large_.swap(assembled_);
       return std::string_view(last_large_);
     case segment::piece_read:

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <list>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,15 +21,25 @@ namespace troupe::cluster {
 /// A small message is one segment and is sent at once. A large one is cut into pieces, of which only
 /// a `piece_window` are under way. A small message waits behind no more than these, in this process and in
 /// the kernel together. Small messages keep their order, and so do large ones.
+///
+/// The end of a large message may be a text of its own on either side, its *body*. That spares a copy.
 class frame_stream {
  public:
   static constexpr std::size_t piece_bytes = 32U << 10U;
   static constexpr std::size_t window = piece_window::min_pieces;  // at first
 
+  using shared_body = std::shared_ptr<const std::string>;
+  /// Gets the first piece of a large message. Returns where its body begins, or 0 if it has none.
+  using body_finder = std::size_t (*)(std::string_view first_piece);
+
+  explicit frame_stream(body_finder find_body = nullptr) noexcept : find_body_(find_body) {}
+
   /// To be called before `send` and `receive`. Without it, the window does not grow.
   void set_time(time_point now) noexcept { now_ = now; }
   /// A message that `keeps_order` overtakes no earlier one.
   void send(std::string message, bool keeps_order = false);
+  /// For a large message.
+  void send(std::string head, shared_body body);
   /// Returns the place for a message of this size, or null if that must go by `send`. The caller fills it at once.
   [[nodiscard]] char* send_in_place(std::size_t size, bool keeps_order);
   /// The bytes that are ready for the socket. `spare` is a buffer to use next.
@@ -45,6 +56,9 @@ class frame_stream {
   [[nodiscard]] std::size_t small_backlog_bytes() const noexcept { return unconfirmed_bytes_; }
 
   [[nodiscard]] bool has_unsent_pieces() const noexcept { return !waiting_.empty(); }
+  /// These count the messages that have had to wait, and those of them that have left.
+  [[nodiscard]] std::uint64_t queued() const noexcept { return dequeued_ + waiting_.size(); }
+  [[nodiscard]] std::uint64_t dequeued() const noexcept { return dequeued_; }
 
   void receive(std::string_view bytes);
   /// The same without a copy. The bytes must last until `next` has no message.
@@ -53,6 +67,8 @@ class frame_stream {
   /// `too_large` the stream is useless. Memory is used only for bytes that have arrived.
   /// The message is valid until the next call of this function or of `receive`.
   [[nodiscard]] result<std::optional<std::string_view>> next(std::size_t max_bytes);
+  /// What follows that message, if it has a body. Otherwise it is empty.
+  [[nodiscard]] std::string take_body() noexcept { return std::exchange(last_body_, {}); }
 
  private:
   enum class segment : std::uint8_t {
@@ -63,16 +79,24 @@ class frame_stream {
     messages_read  // confirms `piece_bytes` of small messages
   };
 
+  struct waiting_message {
+    std::string head;
+    shared_body body;  // may be null
+  };
+
   void write_header(segment kind, std::size_t size);
   void write(segment kind, std::string_view content = {});
   void send_pieces();
   [[nodiscard]] std::string_view& unread_bytes();
   void keep(std::string_view bytes);
+  void assemble(std::string_view piece);
   [[nodiscard]] result<std::optional<std::string_view>> handle(segment kind,
                                                                std::string_view content);
 
+  body_finder find_body_;
   std::string output_;
-  std::list<std::string> waiting_;  // large messages
+  std::list<waiting_message> waiting_;  // large messages
+  std::uint64_t dequeued_ = 0;
   std::size_t waiting_offset_ = 0;  // in the first of them
   std::size_t waiting_bytes_ = 0;
   piece_window pieces_;
@@ -83,7 +107,9 @@ class frame_stream {
   std::string_view unread_;    // the end of `input_`
   std::string_view borrowed_;  // They follow those.
   std::string assembled_;
-  std::string last_large_;  // that `next` has returned
+  std::optional<std::string> body_;  // It follows those.
+  std::string last_large_;           // that `next` has returned
+  std::string last_body_;
   std::size_t last_large_bytes_ = 0;
   std::size_t bytes_to_confirm_ = 0;
 };

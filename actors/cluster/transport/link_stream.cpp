@@ -4,6 +4,7 @@
 
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+#include <google/protobuf/wire_format_lite.h>
 
 namespace troupe::cluster {
 namespace {
@@ -23,37 +24,73 @@ std::uint32_t tag_of(int field) {
   return static_cast<std::uint32_t>(field) << 3U | length_delimited;
 }
 
-// The message has its cached size.
-void serialize_to(char* target, const google::protobuf::MessageLite& message, int field,
-                  std::size_t size) {
-  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): Protobuf takes unsigned bytes
-  auto* next = reinterpret_cast<std::uint8_t*>(target);
-  if (field != 0) {
-    next = CodedOutputStream::WriteTagToArray(tag_of(field), next);
-    next = CodedOutputStream::WriteVarint64ToArray(size, next);
-  }
-  message.SerializeWithCachedSizesToArray(next);
+int payload_field_of(int field) {
+  return field == wire::Frame::kCallFieldNumber ? int{wire::Call::kPayloadFieldNumber}
+                                                : int{wire::Reply::kPayloadFieldNumber};
 }
 
-// The same for a large one, whose memory is not cleared first.
-void append_to(std::string& target, const google::protobuf::MessageLite& message, int field,
-               std::size_t size) {
-  struct appender final : google::protobuf::io::CopyingOutputStream {
-    explicit appender(std::string& its_text) : text(its_text) {}
-    bool Write(const void* bytes, int count) override {
-      text.append(static_cast<const char*>(bytes), static_cast<std::size_t>(count));
-      return true;
-    }
-    std::string& text;
-  } sink(target);
-  google::protobuf::io::CopyingOutputStreamAdaptor adaptor(&sink);
-  CodedOutputStream output(&adaptor);
-  output.EnableAliasing(true);
-  if (field != 0) {
-    output.WriteTag(tag_of(field));
-    output.WriteVarint64(size);
+std::size_t bytes_of_prefix(int field, std::size_t size) {
+  return CodedOutputStream::VarintSize32(tag_of(field)) + CodedOutputStream::VarintSize64(size);
+}
+
+std::uint8_t* write_prefix(int field, std::size_t size, std::uint8_t* target) {
+  return CodedOutputStream::WriteVarint64ToArray(
+      size, CodedOutputStream::WriteTagToArray(tag_of(field), target));
+}
+
+// The message has its cached size, and `size` includes the payload. That itself is left out.
+void serialize_to(char* target, const google::protobuf::MessageLite& message, int field,
+                  std::size_t size, const std::string* payload) {
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): Protobuf takes unsigned bytes
+  auto* next = reinterpret_cast<std::uint8_t*>(target);
+  if (field != 0) next = write_prefix(field, size, next);
+  next = message.SerializeWithCachedSizesToArray(next);
+  if (payload != nullptr) write_prefix(payload_field_of(field), payload->size(), next);
+}
+
+/// The beginning of a frame with only a call or a reply, whose payload is its last field.
+struct frame_head {
+  bool is_call = false;
+  std::string_view other_fields;
+  std::size_t size = 0;
+  std::size_t payload_size = 0;
+};
+
+std::optional<frame_head> head_of(std::string_view bytes) {
+  using google::protobuf::internal::WireFormatLite;
+  const bool is_call = link_stream::has_field(bytes, wire::Frame::kCallFieldNumber);
+  if (!is_call && !link_stream::has_field(bytes, wire::Frame::kReplyFieldNumber)) return {};
+  const std::uint32_t payload_tag = tag_of(is_call ? int{wire::Call::kPayloadFieldNumber}
+                                                   : int{wire::Reply::kPayloadFieldNumber});
+  google::protobuf::io::CodedInputStream input(as_bytes(bytes).data(),
+                                               static_cast<int>(bytes.size()));
+  const auto position = [&] { return static_cast<std::size_t>(input.CurrentPosition()); };
+  std::uint32_t own_size = 0;
+  if (!input.Skip(1) || !input.ReadVarint32(&own_size)) return {};
+  const std::size_t start = position();
+  std::size_t end = start;
+  for (std::uint32_t tag = input.ReadTag(); tag != payload_tag; tag = input.ReadTag()) {
+    if (tag == 0 || !WireFormatLite::SkipField(&input, tag)) return {};
+    end = position();
   }
-  message.SerializeWithCachedSizes(&output);
+  std::uint32_t payload_size = 0;
+  if (!input.ReadVarint32(&payload_size) || position() + payload_size != start + own_size)
+    return {};
+  return frame_head{is_call, bytes.substr(start, end - start), position(), payload_size};
+}
+
+bool merge_into(google::protobuf::MessageLite& message, std::string_view bytes) {
+  return message.ParseFrom<wire::Frame::kMergePartial>(parsed_bytes(bytes.data(), bytes.size()));
+}
+
+bool parse_with_payload(link_stream::frame_bytes& bytes, wire::Frame& frame) {
+  const std::optional<frame_head> head = head_of(bytes.head);
+  if (!head || head->payload_size != bytes.payload.size()) return false;
+  const auto fill = [&](auto& message) {
+    message.set_payload(std::move(bytes.payload));
+    return merge_into(message, head->other_fields);
+  };
+  return head->is_call ? fill(*frame.mutable_call()) : fill(*frame.mutable_reply());
 }
 
 }  // namespace
@@ -76,33 +113,48 @@ error link_stream::send(const wire::Frame& frame, time_point now) {
                now);
 }
 
-error link_stream::send(const wire::Call& call, time_point now) {
-  return write({.message = call, .field = wire::Frame::kCallFieldNumber, .is_call = true}, now);
+error link_stream::send(const wire::Call& call, time_point now,
+                        const frame_stream::shared_body& payload) {
+  return write({.message = call,
+                .field = wire::Frame::kCallFieldNumber,
+                .is_call = true,
+                .payload = &payload},
+               now);
 }
 
-error link_stream::send(const wire::Reply& reply, time_point now) {
+error link_stream::send(const wire::Reply& reply, time_point now,
+                        const frame_stream::shared_body& payload) {
   return write({.message = reply,
                 .field = wire::Frame::kReplyFieldNumber,
-                .keeps_order = reply.follows_chunks()},
+                .keeps_order = reply.follows_chunks(),
+                .payload = &payload},
                now);
 }
 
-error link_stream::send(const wire::SendBundle& bundle, time_point now) {
-  return write({.message = bundle, .field = wire::Frame::kBundleFieldNumber, .is_admitted = true},
-               now);
+error link_stream::send(const wire::Sends& sends, time_point now) {
+  const std::uint64_t queued = stream_.queued();
+  error problem = write({.message = sends,
+                         .field = wire::Frame::kSendsFieldNumber,
+                         .keeps_order = stream_.dequeued() < last_queued_sends_,
+                         .ignores_backlog = true},
+                        now);
+  if (stream_.queued() > queued) last_queued_sends_ = stream_.queued();
+  return problem;
 }
 
-error link_stream::send(const wire::BundleOutcomes& outcomes, time_point now) {
+error link_stream::send(const wire::SendOutcomes& outcomes, time_point now) {
   return write(
-      {.message = outcomes, .field = wire::Frame::kOutcomesFieldNumber, .is_admitted = true}, now);
+      {.message = outcomes, .field = wire::Frame::kOutcomesFieldNumber, .ignores_backlog = true},
+      now);
 }
 
 error link_stream::write(const content& sent, time_point now) {
-  const std::size_t own_size = sent.message.ByteSizeLong();
-  const std::size_t size =
-      own_size + (sent.field == 0 ? 0
-                                  : CodedOutputStream::VarintSize32(tag_of(sent.field)) +
-                                        CodedOutputStream::VarintSize64(own_size));
+  const std::string* const payload = sent.payload != nullptr ? sent.payload->get() : nullptr;
+  const std::size_t payload_size = payload != nullptr ? payload->size() : 0;
+  std::size_t own_size = sent.message.ByteSizeLong();
+  if (payload != nullptr)
+    own_size += bytes_of_prefix(payload_field_of(sent.field), payload_size) + payload_size;
+  const std::size_t size = own_size + (sent.field == 0 ? 0 : bytes_of_prefix(sent.field, own_size));
   if (size > shared_limit_) {
     return {errc::too_large, concat({"the message for ", peer_, " has ", std::to_string(size),
                                      " bytes, and cluster.message_limit_bytes allows ",
@@ -110,17 +162,19 @@ error link_stream::write(const content& sent, time_point now) {
   }
   const bool may_wait = size > frame_stream::piece_bytes ||
                         (sent.is_call && stream_.small_backlog_bytes() > shared_limit_);
-  if (may_wait && !sent.is_admitted && is_full())
+  if (may_wait && !sent.ignores_backlog && is_full())
     return {errc::overloaded, concat({"too much waits for the link to ", peer_})};
   if (char* const target = stream_.send_in_place(size, sent.keeps_order)) {
-    serialize_to(target, sent.message, sent.field, own_size);
+    serialize_to(target, sent.message, sent.field, own_size, nullptr);
     return {};
   }
-  std::string bytes;
-  bytes.reserve(size);
-  append_to(bytes, sent.message, sent.field, own_size);
+  std::string head;
+  head.resize_and_overwrite(size - payload_size, [&](char* target, std::size_t /*size*/) {
+    serialize_to(target, sent.message, sent.field, own_size, payload);
+    return size - payload_size;
+  });
   stream_.set_time(now);
-  stream_.send(std::move(bytes), sent.keeps_order);
+  stream_.send(std::move(head), payload != nullptr ? *sent.payload : nullptr);
   return {};
 }
 
@@ -140,17 +194,25 @@ void link_stream::receive(std::string_view bytes, time_point now) {
   stream_.borrow(bytes);
 }
 
-result<std::optional<std::string_view>> link_stream::next() {
+std::size_t link_stream::find_payload(std::string_view first_piece) {
+  const std::optional<frame_head> head = head_of(first_piece);
+  return head && head->payload_size > frame_stream::piece_bytes ? head->size : 0;
+}
+
+result<std::optional<link_stream::frame_bytes>> link_stream::next() {
   stream_.set_time(traffic_.last_input);
-  return stream_.next(has_greeted_ ? own_limit_ : max_hello_bytes);
+  const auto head = stream_.next(has_greeted_ ? own_limit_ : max_hello_bytes);
+  if (!head) return head.error();
+  if (!*head) return std::nullopt;
+  return std::optional(frame_bytes{**head, stream_.take_body()});
 }
 
 bool link_stream::has_field(std::string_view bytes, int field) {
   return !bytes.empty() && static_cast<std::uint8_t>(bytes.front()) == tag_of(field);
 }
 
-error link_stream::parse(std::string_view bytes, wire::Frame& frame) {
-  if (!frame.ParseFrom<wire::Frame::kMergePartial>(parsed_bytes(bytes.data(), bytes.size())))
+error link_stream::parse(frame_bytes&& bytes, wire::Frame& frame) {
+  if (!(bytes.payload.empty() ? merge_into(frame, bytes.head) : parse_with_payload(bytes, frame)))
     return {errc::bad_input, "it sent a frame that is no Protobuf"};
   return {};
 }

@@ -18,29 +18,36 @@ class link_stream {
   /// Return `too_large` beyond the limit of either side, and `overloaded` if too much waits for the peer. Large frames
   /// shut out no small call, and nothing shuts out other small frames.
   [[nodiscard]] error send(const wire::Frame& frame, time_point now);
-  /// For a frame that has only this.
-  [[nodiscard]] error send(const wire::Call& call, time_point now);
-  [[nodiscard]] error send(const wire::Reply& reply, time_point now);
-  /// These two are never `overloaded`: ask `is_full` before adding to a bundle.
-  [[nodiscard]] error send(const wire::SendBundle& bundle, time_point now);
-  [[nodiscard]] error send(const wire::BundleOutcomes& outcomes, time_point now);
+  /// For a frame that has only this. With a `payload`, which must be larger than a piece, the message has none itself.
+  [[nodiscard]] error send(const wire::Call& call, time_point now,
+                           const frame_stream::shared_body& payload = nullptr);
+  [[nodiscard]] error send(const wire::Reply& reply, time_point now,
+                           const frame_stream::shared_body& payload = nullptr);
+  /// These two are never `overloaded`, so ask `is_full` before adding a send. Frames with sends keep their order.
+  [[nodiscard]] error send(const wire::Sends& sends, time_point now);
+  [[nodiscard]] error send(const wire::SendOutcomes& outcomes, time_point now);
   /// See `frame_stream::take_output`.
   [[nodiscard]] std::string take_output(std::string spare = {});
   /// Whether a large frame would get `overloaded`.
   [[nodiscard]] bool is_full() const noexcept;
 
-  /// A frame with about this much content is small, and within the limits.
-  [[nodiscard]] std::size_t small_frame_bytes() const noexcept {
-    return std::min(frame_stream::piece_bytes, shared_limit_) / 2;
-  }
+  /// Of a frame, for both sides.
+  [[nodiscard]] std::size_t max_bytes() const noexcept { return shared_limit_; }
 
   /// The bytes must last until `next` has no frame.
   void receive(std::string_view bytes, time_point now);
-  /// The bytes of the next frame, or `nullopt` if it has not arrived completely. `parse` and `accept` must follow. After an error of either,
+  /// A frame that has arrived. It is valid until the next call of `next` or `receive`.
+  struct frame_bytes {
+    std::string_view head;
+    std::string payload;  // of a large call or reply; otherwise the head has all
+
+    [[nodiscard]] std::size_t size() const noexcept { return head.size() + payload.size(); }
+  };
+  /// The next frame, or `nullopt` if it has not arrived completely. `parse` and `accept` must follow. After an error of either,
   /// the stream is useless.
-  [[nodiscard]] result<std::optional<std::string_view>> next();
+  [[nodiscard]] result<std::optional<frame_bytes>> next();
   /// The frame may have an empty message, whose memory it uses.
-  [[nodiscard]] static error parse(std::string_view bytes, wire::Frame& frame);
+  [[nodiscard]] static error parse(frame_bytes&& bytes, wire::Frame& frame);
   void accept(wire::Frame& frame);
   /// Whether the bytes of a frame begin with this field.
   [[nodiscard]] static bool has_field(std::string_view bytes, int field);
@@ -53,9 +60,11 @@ class link_stream {
     int field = 0;  // of the frame; 0 if the message is the frame
     bool is_call = false;
     bool keeps_order = false;
-    bool is_admitted = false;
+    bool ignores_backlog = false;
+    const frame_stream::shared_body* payload = nullptr;
   };
 
+  [[nodiscard]] static std::size_t find_payload(std::string_view first_piece);
   [[nodiscard]] error write(const content& sent, time_point now);
 
   bool is_outgoing_;
@@ -63,10 +72,18 @@ class link_stream {
   std::size_t shared_limit_ = SIZE_MAX / 8;
   bool has_greeted_ = false;  // The peer has sent its last frame of the handshake.
   std::string peer_;
-  frame_stream stream_;
+  frame_stream stream_{find_payload};
+  std::uint64_t last_queued_sends_ = 0;  // see `frame_stream::queued`
   peer_clock clock_;
   link_traffic traffic_;
 };
+
+/// For `link_stream::send`. It is null, and the call or reply is unchanged, unless the payload is large.
+template <class Message>
+[[nodiscard]] frame_stream::shared_body take_large_payload(Message& message) {
+  if (message.payload().size() <= frame_stream::piece_bytes) return nullptr;
+  return std::make_shared<const std::string>(std::exchange(*message.mutable_payload(), {}));
+}
 
 /// For an error of `link_stream::next` or `parse`.
 [[nodiscard]] objection objection_to(const error& problem);

@@ -32,9 +32,9 @@ void peer_clock::receive(wire::Frame& frame, time_point now) {
     const std::int64_t waited_ns = observe(call.monotonic_ns(), now).count();
     if (!is_useful_when_late(call))
       call.set_remaining_ns(std::max(call.remaining_ns(), waited_ns) - waited_ns);
-  } else if (frame.has_bundle()) {
-    const std::int64_t waited_ns = observe(frame.bundle().monotonic_ns(), now).count();
-    for (wire::Call& call : *frame.mutable_bundle()->mutable_commons())
+  } else if (frame.has_sends()) {
+    const std::int64_t waited_ns = observe(frame.sends().monotonic_ns(), now).count();
+    for (wire::Call& call : *frame.mutable_sends()->mutable_commons())
       call.set_remaining_ns(std::max(call.remaining_ns(), waited_ns) - waited_ns);
   } else if (frame.has_heartbeat()) {
     wire::Heartbeat& heartbeat = *frame.mutable_heartbeat();

@@ -124,7 +124,7 @@ chunk_callback decoding_writer(const std::shared_ptr<const cluster_client::targe
       if (receipt) *receipt = {chunk.version(), id};
     };
     // After an error the call is cancelled, or belongs to another attempt.
-    static_cast<void>(sink->write(attempt, *value, taken, target->hub->log, name_version));
+    static_cast<void>(sink->write(attempt, *value, taken, target->hub->log(), name_version));
   };
 }
 
@@ -142,7 +142,7 @@ void deliver_reply(const cluster_client::target& target, const wire::Reply& repl
                                   done(std::move(reason));
                                 });
   }
-  detail::deliver_response(std::move(done), std::move(response), target.hub->log);
+  detail::deliver_response(std::move(done), std::move(response), target.hub->log());
 }
 
 /// If this thread sends `call` to a key for a coroutine of another key, notes that in both, and
@@ -182,11 +182,11 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
   fill_call(call, *target, key, request);
   const auto awaiting = link_to_awaiting_key(call);
   call.set_payload(*std::move(payload));
-  auto spans = hop_spans::start(target->hub->traces, request.trace, call);
+  auto spans = hop_spans::start(target->hub->traces(), request.trace, call);
   // The attributes may hold what forwards a cancellation.
   sent.done = [target, spans, awaiting, spilled, attributes = request.attributes, id = request.id,
                caller =
-                   detail::watched_callback(target->hub->watch.get(), request.deadline,
+                   detail::watched_callback(target->hub->watch().get(), request.deadline,
                                             std::move(done))](const wire::Reply& reply) mutable {
     auto problem = error_in(reply);
     if (const auto job = awaiting.lock()) job->end_key_call(problem);
@@ -198,8 +198,6 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
   };
   sent.observer = std::move(spans);
   target->hub->call(std::move(owned));
-  if (open_messages& messages = target->hub->messages; messages.sends() > 0)
-    messages.note_call(open_messages::receiver_hash(target->service, key));
 }
 
 /// Returns the key if the memory of this node may have it.
@@ -258,8 +256,7 @@ void send_to_owner(const std::shared_ptr<const cluster_client::target>& target,
 }
 
 bool has_open_messages(const cluster_client::target& target, const std::string& key) {
-  const open_messages& messages = target.hub->messages;
-  return !messages.empty() && messages.has_any(open_messages::receiver_hash(target.service, key));
+  return target.hub->order()->has_any(target.service, key);
 }
 
 error call_key_in_memory(const std::shared_ptr<const cluster_client::target>& target,
@@ -278,24 +275,27 @@ error removed_service(const std::string& name) {
   return {errc::unavailable, concat({"the service '", name, "' was removed"})};
 }
 
-/// See `send_address::common`.
-std::shared_ptr<const wire::Call> common_call_of(const cluster_client::target& target,
-                                                 const detail::outgoing_request& request, detail::send_mode mode) {
+std::shared_ptr<const send_kind> kind_of_send(const cluster_client::target& target,
+                                              const detail::outgoing_request& request,
+                                              detail::send_mode mode) {
   const auto make = [&] {
-    auto call = std::make_shared<wire::Call>();
-    fill_call(*call, target, {}, request);
-    call->clear_request_id();
-    call->clear_trace_high();
-    call->clear_trace_low();
-    call->set_one_way(true);
-    call->set_needs_state(mode == detail::send_mode::if_alive);
-    call->set_remaining_ns((request.deadline - request.sent).count());
-    return call;
+    wire::Call call;
+    fill_call(call, target, {}, request);
+    call.clear_request_id();
+    call.clear_trace_high();
+    call.clear_trace_low();
+    call.set_one_way(true);
+    call.set_needs_state(mode == detail::send_mode::if_alive);
+    call.set_remaining_ns((request.deadline - request.sent).count());
+    return make_send_kind(target.hub, std::move(call), request.attributes);
   };
   if (request.attributes || mode == detail::send_mode::if_alive) return make();
   cluster_client::plain_send_call& kept = target.plain_sends;
-  std::call_once(kept.is_made, [&] { kept.call = make(); });
-  return kept.call;
+  std::call_once(kept.is_made, [&] {
+    kept.kind = make();
+    kept.has_kind.store(true, std::memory_order_release);
+  });
+  return kept.kind;
 }
 
 error post_to_cluster(const cluster_client::target& target, const std::string& key,
@@ -303,15 +303,15 @@ error post_to_cluster(const cluster_client::target& target, const std::string& k
   if (!target.codecs.is_serializable()) return removed_service(target.service);
   result<std::string> payload = encode(target.codecs.request, request.content);
   if (!payload) return payload.error();
-  return start_send(target.hub, {.common = common_call_of(target, request, mode), .key = key, .codecs = target.codecs},
-                    *std::move(payload), request, mode);
+  return start_send(*target.hub, kind_of_send(target, request, mode), key, *std::move(payload),
+                    {request.id, request.trace}, mode);
 }
 
 /// Returns `nullopt` if the send must go through the cluster. Otherwise its receiver has counted an error.
 std::optional<error> post_on_this_node(const cluster_client::target& target,
                                        const std::string& own_key,
                                        detail::outgoing_request& request, detail::send_mode mode) {
-  const auto desired = target.hub->desired.get();
+  const auto desired = target.hub->desired();
   const local_service* local = desired->find(target.service);
   if (const std::string* key =
           key_kept_here(local, target, own_key, detail::or_defaults(request.attributes)))
@@ -349,6 +349,8 @@ error cluster_client::post(detail::any_value&& message, const detail::shared_att
                            detail::send_mode mode) {
   if (detail::is_output_held())
     return detail::hold_send(*this, std::move(message), attributes, mode);
+  if (!attributes && mode != detail::send_mode::if_alive && is_remote())
+    return post_remote(message.get(), mode);
   detail::outgoing_request request = request_for_send(std::move(message), attributes);
   error problem = prepare(request);
   if (!problem) {
@@ -358,7 +360,29 @@ error cluster_client::post(detail::any_value&& message, const detail::shared_att
     }
     problem = post_to_cluster(*target_, key_, request, mode);
   }
-  if (!problem) return {};
+  return problem ? count_lost(std::move(problem), mode) : error();
+}
+
+// The first send has made their kind. With a priority, each has attributes.
+bool cluster_client::is_remote() const {
+  const plain_send_call& plain = target_->plain_sends;
+  if (!plain.has_kind.load(std::memory_order_acquire)) return false;
+  const cluster_hub& hub = *target_->hub;
+  return hub.desired()->find(target_->service) == nullptr ||
+         (!key_.empty() && hub.routes()->find_stream(plain.kind->call, key_) != nullptr);
+}
+
+error cluster_client::post_remote(const void* message, detail::send_mode mode) {
+  if (is_unused_) is_unused_ = false;
+  result<std::string> payload = encode(target_->codecs.request, message);
+  if (!payload) return count_lost(payload.error(), mode);
+  const detail::running_call* const sender = detail::call_of_thread;
+  error problem = start_send(*target_->hub, target_->plain_sends.kind, key_, *std::move(payload),
+                             sender != nullptr ? sender->ids : log_context(), mode);
+  return problem ? count_lost(std::move(problem), mode) : error();
+}
+
+error cluster_client::count_lost(error problem, detail::send_mode mode) const {
   if (mode != detail::send_mode::if_room || problem.code != errc::overloaded)
     losses()->count(problem);
   return detail::not_run(std::move(problem));
@@ -388,6 +412,7 @@ bool cluster_client::try_post(void* sent, const detail::value_operations& operat
 error cluster_client::post_moved(void* message, const detail::value_operations& operations,
                                  const detail::shared_attributes& attributes) {
   if (detail::is_output_held()) return detail::hold_moved(*this, message, operations, attributes);
+  if (!attributes && is_remote()) return post_remote(message, detail::send_mode::plain);
   return post(detail::with_size(operations.share(message), operations.size), attributes,
               detail::send_mode::plain);
 }
@@ -396,11 +421,11 @@ error cluster_client::post_moved(void* message, const detail::value_operations& 
 std::shared_ptr<detail::service_client> cluster_client::client_of_key(
     std::optional<std::string>&& key) const {
   if (key) return for_key(*std::move(key));
-  const auto desired = target_->hub->desired.get();
+  const auto desired = target_->hub->desired();
   const local_service* local = desired->find(target_->service);
   const bool may_own = local != nullptr && local->keys && !desired->draining;
   // With equal capacities, these attempts fail once in 10^13 times.
-  std::size_t attempts = may_own ? 30 * target_->hub->view->get()->members.size() : 0;
+  std::size_t attempts = may_own ? 30 * target_->hub->view()->members.size() : 0;
   std::string name = detail::new_key_name(host());
   for (; attempts > 0 && !local->keys_in_cluster->is_own(name); --attempts)
     name = detail::new_key_name(host());
@@ -420,7 +445,7 @@ wire::Watch cluster_client::watch_record() const {
 // A key of this node gets its life at once, so that the next message cannot end it unnoticed.
 void cluster_client::find_life(wire::Life& watched) const {
   watched.set_may_begin(is_unused_);
-  const auto desired = target_->hub->desired.get();
+  const auto desired = target_->hub->desired();
   const local_service* local = desired->find(target_->service);
   if (key_kept_here(local, *target_, key_, {}) == nullptr) return;
   const auto cell = local->keys->directory().find_or_add(std::string(key_));
@@ -433,7 +458,7 @@ void cluster_client::find_life(wire::Life& watched) const {
 
 error cluster_client::watch_key(const std::shared_ptr<detail::service_client>& watcher,
                                 const detail::any_value& notice) {
-  const auto desired = target_->hub->desired.get();
+  const auto desired = target_->hub->desired();
   const local_service* local = desired->find(target_->service);
   if (key_.empty() || key_.size() > incoming_calls::max_key_bytes ||
       !target_->codecs.is_serializable() || (local != nullptr && !can_be_watched(local->offer)))
@@ -451,7 +476,7 @@ void cluster_client::unwatch_key(const std::shared_ptr<detail::service_client>& 
 }
 
 std::shared_ptr<detail::entity_cell> cluster_client::key_in_memory() {
-  const auto desired = target_->hub->desired.get();
+  const auto desired = target_->hub->desired();
   const local_service* local = desired->find(target_->service);
   if (key_kept_here(local, *target_, key_, {}) == nullptr) return nullptr;
   return local->keys->directory().find_or_add(std::string(key_));
@@ -465,7 +490,7 @@ error cluster_client::try_send(detail::outgoing_request& request, response_callb
         detail::delivery::left_to_cluster)
       return problem;
   }
-  const auto desired = target_->hub->desired.get();
+  const auto desired = target_->hub->desired();
   const auto* local = desired->find(target_->service);
   if (const std::string* key =
           key_kept_here(local, *target_, key_, detail::or_defaults(request.attributes))) {
@@ -495,7 +520,7 @@ error cluster_client::invalidate(const detail::any_value& request) {
     return detail::hold_effect(
         *this, [request](detail::service_client& own) { return own.invalidate(request); });
   }
-  const auto desired = target_->hub->desired.get();
+  const auto desired = target_->hub->desired();
   const auto* local = desired->find(target_->service);
   const bool is_local =
       local != nullptr && local->client && have_same_types(local->codecs, target_->codecs);
@@ -512,7 +537,8 @@ error invalidate_elsewhere(const cluster_hub& hub, const std::string& service,
   call.set_payload(*std::move(payload));
   call.mutable_order()->set_signature(codecs.signature());
   const bool is_posted = hub.post(
-      {[call = std::move(call), mark = hub.order_mark(service, {}), counted = hub.posts->add()](
+      {[call = std::move(call), mark = hub.order()->add_mark(service, {}, {}, send_order::mark_kind::lasting),
+        counted = hub.count_post()](
            cluster_state& state) { state.outgoing().invalidations().broadcast(call); }});
   return is_posted ? error{} : error{errc::unavailable, "the links of this node do not run"};
 }
@@ -524,7 +550,7 @@ std::shared_ptr<detail::service_client> cluster_client::by_routing_key() const {
 }
 
 void cluster_client::count_rejection() {
-  const auto desired = target_->hub->desired.get();
+  const auto desired = target_->hub->desired();
   if (const auto* local = desired->find(target_->service); local != nullptr && local->client)
     local->client->count_rejection();
 }

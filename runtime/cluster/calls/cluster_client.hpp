@@ -17,7 +17,8 @@ class cluster_client final : public detail::standalone_client, public detail::dr
     ~plain_send_call() = default;
 
     std::once_flag is_made;
-    std::shared_ptr<const wire::Call> call;
+    std::shared_ptr<const send_kind> kind;
+    std::atomic<bool> has_kind = false;
   };
 
   struct target {
@@ -32,7 +33,7 @@ class cluster_client final : public detail::standalone_client, public detail::dr
   };
 
   explicit cluster_client(std::shared_ptr<const target> called, std::string key = {})
-      : standalone_client(called->hub->host, called->calls.deadline, called->hub->log),
+      : standalone_client(called->hub->host(), called->calls.deadline, called->hub->log()),
         target_(std::move(called)),
         key_(std::move(key)) {}
 
@@ -40,7 +41,7 @@ class cluster_client final : public detail::standalone_client, public detail::dr
     return std::make_shared<cluster_client>(target_, std::move(key));
   }
   [[nodiscard]] std::shared_ptr<detail::open_request_count> awaited_calls() const override {
-    return target_->hub->open_calls;
+    return target_->hub->open_calls();
   }
   [[nodiscard]] std::shared_ptr<detail::service_client> by_routing_key() const override;
   void count_rejection() override;
@@ -70,6 +71,10 @@ class cluster_client final : public detail::standalone_client, public detail::dr
   [[nodiscard]] wire::Watch watch_record() const;
   void find_life(wire::Life& watched) const;
   void note_local_send();
+  /// Whether a send without attributes will surely leave this node.
+  [[nodiscard]] bool is_remote() const;
+  [[nodiscard]] error post_remote(const void* message, detail::send_mode mode);
+  [[nodiscard]] error count_lost(error problem, detail::send_mode mode) const;
   /// Null unless it has kept the cell of its entity, and no earlier message is on its way through the cluster.
   [[nodiscard]] detail::entity_cell* reached_cell() const;
   /// Checks a call or a send, and completes its ids and attributes.

@@ -1,121 +1,59 @@
 #include "runtime/cluster/calls/cluster_send.hpp"
 
-#include "actors/cluster/calls/send_bundle.hpp"
 #include "runtime/cluster/calls/hop_spans.hpp"
-#include "runtime/cluster/transport/link.hpp"
+#include "runtime/node/scheduler.hpp"
 
 namespace troupe::cluster {
 namespace {
 
-bool go_alike(const wire::Call& first, const wire::Call& second) {
-  return &first == &second ||
-         (first.service() == second.service() && first.target() == second.target() &&
-          first.remaining_ns() == second.remaining_ns());
-}
+/// Its token is stopped on the cluster's actor, after that of the sender was stopped on any thread.
+struct cancellable_kind {
+  cancellable_kind(std::weak_ptr<const cluster_hub> hub, wire::Call call,
+                   detail::shared_attributes its_attributes)
+      : attributes(std::move(its_attributes)),
+        kind(std::move(call), on_actor.get_token()),
+        forwarder(attributes->cancel, [source = on_actor, hub = std::move(hub)] {
+          if (const std::shared_ptr<const cluster_hub> alive = hub.lock())
+            alive->post({[source](cluster_state&) { std::stop_source(source).request_stop(); }});
+        }) {
+    if (attributes->cancel.stop_requested()) on_actor.request_stop();
+  }
 
-/// After false, the group is left to the actor.
-bool start_sends_on_link(const cluster_hub& hub, const std::shared_ptr<open_send_group>& group) {
-  const auto permit = hub.host->enter_nested();
-  const auto routes = hub.routes.get();
-  const route* const target = routes->find_for_batch(*group->common(), group->key());
-  return permit && target != nullptr && target->way->home().sends.start(group, *routes);
-}
+  detail::shared_attributes attributes;
+  std::stop_source on_actor;
+  send_kind kind;
+  std::stop_callback<std::function<void()>> forwarder;
+};
 
 }  // namespace
 
-open_send_group::open_send_group(std::shared_ptr<const cluster_hub> hub, send_address&& address,
-                                 std::uint64_t receiver, const detail::outgoing_request& request,
-                                 queued_send&& first)
-    : hub_(std::move(hub)),
-      common_(std::move(address.common)),
-      key_(address.key),
-      types_(address.codecs.request.type, address.codecs.response.type),
-      receiver_(receiver),
-      first_deadline_(request.deadline),
-      attributes_(request.attributes) {
-  sends_.push_back(std::move(first));
+// The attributes may hold what forwards a cancellation, so they do not end on the thread of the links.
+std::shared_ptr<const send_kind> make_send_kind(const std::shared_ptr<const cluster_hub>& hub,
+                                                wire::Call call,
+                                                const detail::shared_attributes& attributes) {
+  if (!attributes || !attributes->cancel.stop_possible())
+    return std::make_shared<const send_kind>(std::move(call));
+  auto owner = std::make_shared<cancellable_kind>(hub, std::move(call), attributes);
+  const send_kind* const kind = &owner->kind;
+  return {kind, [owner = std::move(owner)](const send_kind* /*ended*/) mutable {
+            detail::run_off_links([last = std::move(owner)] {});
+          }};
 }
 
-bool open_send_group::try_add(const send_address& address, const detail::outgoing_request& request,
-                              queued_send& send) {
-  if (address.key != key_ || !go_alike(*address.common, *common_) ||
-      std::pair(address.codecs.request.type, address.codecs.response.type) != types_)
-    return false;
-  const std::lock_guard hold(lock_);
-  if (is_closed_ || sends_.size() == max_batch_sends ||
-      (request.attributes != attributes_ &&
-       detail::or_defaults(request.attributes) != detail::or_defaults(attributes_)))
-    return false;
-  sends_.push_back(std::move(send));
-  return true;
-}
-
-send_queue& open_send_group::close() {
-  const std::lock_guard hold(lock_);
-  is_closed_ = true;
-  return sends_;
-}
-
-void open_send_group::end(std::size_t count, const error& problem) {
-  if (count == 0) return;
-  std::size_t bytes = 0;
-  for (std::size_t index = 0; index < count; ++index) {
-    const queued_send& send = sends_.front();
-    bytes += send.payload.size();
-    if (send.observer) static_cast<hop_spans&>(*send.observer).finish(problem.code);
-    sends_.pop_front();
-  }
-  if (problem) hub_->losses_of(common_->service())->count(problem, count);
-  hub_->messages.remove_sends(receiver_, count, bytes);
-}
-
-void open_send_group::finish(const error& problem) {
-  end(close().size(), problem);
-  attributes_.reset();
-}
-
-recycled<call_request> open_send_group::as_request() {
-  recycled<call_request> request = make_recycled<call_request>(key_.size());
-  request->call.MergeFrom(*common_);
-  if (!key_.empty()) request->call.set_key(key_);
-  request->deadline = first_deadline_;
-  request->done = [group = shared_from_this()](const wire::Reply& reply) {
-    group->finish(error_in(reply));
-  };
-  request->cancel = detail::or_defaults(attributes_).cancel;
-  request->sends = shared_from_this();
-  request->order_mark = hub_->order_mark(common_->service(), key_);
-  return request;
-}
-
-error start_send(const std::shared_ptr<const cluster_hub>& hub, send_address&& address,
-                 std::string payload, const detail::outgoing_request& request,
+error start_send(const cluster_hub& hub, std::shared_ptr<const send_kind> kind,
+                 const std::string& key, std::string payload, log_context ids,
                  detail::send_mode mode) {
-  if (address.key.size() > incoming_calls::max_key_bytes)
+  if (key.size() > incoming_calls::max_key_bytes)
     return {errc::too_large, "a key has at most 512 bytes"};
-  if (payload.size() > hub->settings.message_limit_bytes)
+  if (payload.size() > hub.settings().message_limit_bytes)
     return {errc::too_large, "the message is larger than cluster.message_limit_bytes"};
-  const wire::Call& common = *address.common;
-  const std::uint64_t receiver = open_messages::receiver_hash(common.service(), address.key);
-  const auto admitted = hub->messages.add_send(receiver, payload.size(), mode);
-  if (!admitted) return admitted.error();
-
-  queued_send send{std::move(payload), request.id.value, request.trace.high, request.trace.low};
-  send.observer = hop_spans::start(hub->traces, request.trace, common.service(), send);
-  const bool is_plain =
-      !common.needs_state() && !detail::or_defaults(request.attributes).cancel.stop_possible();
-  // The sends to a service that several members run do not wait for each other.
-  const bool has_order = !address.key.empty() || !common.target().empty() ||
-                         hub->lone_services.get()->contains(common.service());
-  const bool may_join = has_order && is_plain;
-  if (may_join && admitted->group && admitted->group->try_add(address, request, send)) return {};
-
-  const auto group = detail::make_transient<open_send_group>(hub, std::move(address), receiver,
-                                                             request, std::move(send));
-  const bool fits = is_plain && (!request.attributes || fits_bundle(*group->common()));
-  if (!fits || !start_sends_on_link(*hub, group)) hub->call(group->as_request());
-  hub->messages.note_group(receiver, *admitted, may_join ? group : nullptr);
-  return {};
+  detail::service_host& host = *hub.host();
+  const auto permit = ids.request ? host.enter_nested() : host.enter();
+  if (!permit) return permit.error();
+  host.assign_ids(ids.request, ids.trace);
+  queued_send send{std::move(payload), ids.request.value, ids.trace.high, ids.trace.low};
+  send.observer = hop_spans::start(hub.traces(), ids.trace, kind->call.service(), send);
+  return hub.order()->add(std::move(kind), key, std::move(send), mode);
 }
 
 }  // namespace troupe::cluster

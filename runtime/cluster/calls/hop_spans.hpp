@@ -27,8 +27,8 @@ class hop_spans final : public attempt_observer {
 
   [[nodiscard]] std::uint64_t begin(const std::string& target, time_point now) override;
   void end(std::uint64_t span, errc code, bool has_reply, time_point now) override;
-  /// Records all spans. Nothing may follow.
-  void finish(errc code);
+  /// Records all spans.
+  void finish(errc code) override;
 
  private:
   const std::shared_ptr<detail::tracer> traces_;

@@ -8,6 +8,7 @@
 
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "actors/cluster/calls/replies.hpp"
@@ -31,14 +32,12 @@ void known_messages::update(member_table& members) {
 
 detail::any_result known_messages::decode_request(const std::string& service,
                                                   const detail::codec& type,
-                                                  const std::string& bytes) const {
+                                                  std::string_view bytes) const {
   detail::any_result request = decode(type, bytes);
   if (request || type.has_message == nullptr) return request;
-  detail::named_message named;
-  if (!named.ParseFromString(bytes) || type.has_message(named.type) ||
-      !names_.get()->contains({service, named.type}))
-    return request;
-  return on_the_way({errc::unavailable, concat({"the service '", service, "' takes ", named.type,
+  const std::string name(detail::named_message::parse(bytes).value_or({}).type);
+  if (type.has_message(name) || !names_.get()->contains({service, name})) return request;
+  return on_the_way({errc::unavailable, concat({"the service '", service, "' takes ", name,
                                                 " only on other members; finish the deploy"})});
 }
 

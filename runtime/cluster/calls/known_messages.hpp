@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "actors/cluster/membership/member_table.hpp"
@@ -25,7 +26,7 @@ class known_messages {
   /// Thread-safe. Decodes a request to a service of this node. The error is `unavailable` if the request must wait.
   [[nodiscard]] detail::any_result decode_request(const std::string& service,
                                                   const detail::codec& type,
-                                                  const std::string& bytes) const;
+                                                  std::string_view bytes) const;
 
  private:
   published<std::set<std::pair<std::string, std::string>>> names_;  // each after its service

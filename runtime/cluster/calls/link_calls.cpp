@@ -5,7 +5,9 @@
 namespace troupe::cluster {
 
 // Needs the lock.
-bool link_calls::send(call_request& request, begun_attempt& attempt, const route& target) {
+bool link_calls::send(open_call& open, const route& target) {
+  call_request& request = open.call->request;
+  begun_attempt& attempt = open.attempt;
   wire::Call& call = request.call;
   if (!attempt.has_fixed_target) call.set_target(target.member);
   call.set_id(++last_id_);
@@ -16,8 +18,10 @@ bool link_calls::send(call_request& request, begun_attempt& attempt, const route
     attempt.span = request.observer->begin(target.member, attempt.start);
     call.mutable_position()->set_span(attempt.span);
   }
-  const error problem = link_.send(call, attempt.start);
+  open.payload = take_large_payload(call);
+  const error problem = link_.send(call, attempt.start, open.payload);
   if (!problem) return true;
+  if (open.payload) call.set_payload(*open.payload);
   if (request.observer) request.observer->end(attempt.span, problem.code, false, attempt.start);
   if (!attempt.has_fixed_target) call.clear_target();
   return false;
@@ -29,17 +33,16 @@ bool link_calls::start(const std::shared_ptr<pending_call>& call, const route& t
   const std::size_t max_attempts =
       is_item(request.call) ? target.max_attempts_of_items : target.max_attempts;
   open_call open{call,
-                 {.start = home_.hub->host->now(),
+                 {.start = home_.hub->now(),
                   .max_attempts = request.has_one_attempt ? 1 : max_attempts,
-                  .has_fixed_target = !request.call.target().empty()}};
-  const bool takes_slot = !request.call.one_way();
-  const auto slot = takes_slot ? call_slots::slot_of(request.call) : call_slots::slot();
-  if (deadline <= open.attempt.start ||
-      (takes_slot && home_.sent_slots->acquire(slot, request.call.priority())))
+                  .has_fixed_target = !request.call.target().empty()},
+                 call_slots::slot_of(request.call)};
+  const call_slots::slot slot = open.slot;
+  if (deadline <= open.attempt.start || home_.sent_slots->acquire(slot, request.call.priority()))
     return false;
   std::unique_lock hold(lock_);
-  if (!send(request, open.attempt, target)) {
-    if (takes_slot) home_.sent_slots->release(slot);
+  if (!send(open, target)) {
+    home_.sent_slots->release(slot);
     return false;
   }
   if (request.cancel.stop_possible()) {
@@ -62,7 +65,7 @@ bool link_calls::receive(wire::Frame& frame, link_work& work) {
   std::optional<open_call> open = take(frame.reply().id());
   if (!open) return false;
   const call_request& request = open->call->request;
-  if (!request.call.one_way()) home_.sent_slots->release(call_slots::slot_of(request.call));
+  home_.sent_slots->release(open->slot);
   if (request.observer) request.observer->end(open->attempt.span, errc::none, true, work.now);
   work.add(std::move(open->call), {frame.unsafe_arena_release_reply(), {work.frame_bytes}});
   return true;

@@ -3,6 +3,7 @@
 #include <mutex>
 #include <unordered_map>
 
+#include "actors/cluster/transport/frame_stream.hpp"
 #include "runtime/cluster/calls/pending_call.hpp"
 #include "runtime/cluster/transport/link_home.hpp"
 
@@ -17,6 +18,9 @@ class link_calls {
   struct open_call {
     std::shared_ptr<pending_call> call;
     begun_attempt attempt;
+    call_slots::slot slot;
+    frame_stream::shared_body payload =
+        {};  // The call lacks a large one, which it shares with the link.
     std::unique_ptr<std::stop_callback<std::function<void()>>> on_cancel = {};
   };
 
@@ -36,7 +40,7 @@ class link_calls {
   [[nodiscard]] std::vector<open_call> take_due(time_point last_deadline);
 
  private:
-  [[nodiscard]] bool send(call_request& request, begun_attempt& attempt, const route& target);
+  [[nodiscard]] bool send(open_call& open, const route& target);
 
   link& link_;
   link_home& home_;

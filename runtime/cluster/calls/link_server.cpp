@@ -73,10 +73,13 @@ void link_server::respond(const served_call& served, wire::Reply&& reply) {
   const cluster_hub& hub = *home_.hub;
   reply.set_id(served.id);
   if (served.is_one_way) reply.clear_payload();
-  if (served.loaded) hub.desired.get()->write_load(*served.loaded, *reply.mutable_load());
-  const bool is_sent = hub.posts->value() == 0 && !link_.send(reply, hub.host->now());
-  link_.flush_soon(--open_ == 0, reply.payload().size());
+  if (served.loaded) hub.desired()->write_load(*served.loaded, *reply.mutable_load());
+  const std::size_t bytes = reply.payload().size();
+  const frame_stream::shared_body payload = take_large_payload(reply);
+  const bool is_sent = !hub.has_posts() && !link_.send(reply, hub.now(), payload);
+  link_.flush_soon(--open_ == 0, bytes);
   if (is_sent) return home_.served_slots->release(served.slot);
+  if (payload) reply.set_payload(*payload);
   home_.post([served, kept = std::make_shared<wire::Reply>(std::move(reply))](link_set& links) {
     links.state().served().send_reply({served.way->peer(), served.id}, served.deadline,
                                       std::move(*kept));

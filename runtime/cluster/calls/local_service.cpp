@@ -4,6 +4,7 @@
 #include <troupe/support/text.hpp>
 
 #include "runtime/cluster/calls/hop_spans.hpp"
+#include "runtime/cluster/transport/recycled.hpp"
 #include "runtime/service/worker/chunk_sink.hpp"
 
 namespace troupe::cluster {
@@ -113,13 +114,24 @@ detail::shared_attributes attributes_of(const wire::Call& call, const std::stop_
                                   : std::make_shared<const call_attributes>(std::move(out));
 }
 
-result<std::string> encode(const detail::codec& type, const any_value& value) try {
-  return type.encode(value);
+result<std::string> encode(const detail::codec& type, const any_value& value) {
+  return encode(type, value.get());
+}
+
+// Most messages then take one allocation, although their parts are written one by one.
+result<std::string> encode(const detail::codec& type, const void* value) try {
+  thread_local std::string scratch;
+  std::string bytes = std::exchange(scratch, {});  // A conversion may send.
+  bytes.clear();
+  type.append(value, bytes);
+  if (bytes.capacity() > max_recycled_bytes) return bytes;
+  scratch.swap(bytes);
+  return scratch;
 } catch (...) {
   return conversion_error("to_proto threw: ", text_of(std::current_exception()));
 }
 
-any_result decode(const detail::codec& type, const std::string& bytes) try {
+any_result decode(const detail::codec& type, std::string_view bytes) try {
   if (auto value = type.decode == nullptr ? nullptr : type.decode(bytes)) return value;
   return conversion_error("the message is no valid ", type.message_name);
 } catch (...) {

@@ -78,7 +78,7 @@ struct local_service {
   std::shared_ptr<const known_messages> messages_of_members = {};  // once it is offered
 
   /// `reply_to_unreadable` takes its error.
-  [[nodiscard]] detail::any_result decode_request(const std::string& bytes) const {
+  [[nodiscard]] detail::any_result decode_request(std::string_view bytes) const {
     return messages_of_members->decode_request(offer.service(), codecs.request, bytes);
   }
   /// Whether a link can bring it this call without the cluster's actor.
@@ -112,7 +112,8 @@ struct local_service {
 
 /// Return the error of a conversion that the program has written, instead of its exception.
 [[nodiscard]] result<std::string> encode(const detail::codec& type, const detail::any_value& value);
-[[nodiscard]] detail::any_result decode(const detail::codec& type, const std::string& bytes);
+[[nodiscard]] result<std::string> encode(const detail::codec& type, const void* value);
+[[nodiscard]] detail::any_result decode(const detail::codec& type, std::string_view bytes);
 
 /// The supervised worker behind a singleton. It has the program's worker while the node has the lease.
 [[nodiscard]] std::unique_ptr<detail::any_worker> make_singleton_runner(

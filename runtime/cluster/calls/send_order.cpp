@@ -1,112 +1,403 @@
+// The lists of a `send_order`, its marks, and the work of the actor. send_order_streams.cpp has the rest.
+
 #include "runtime/cluster/calls/send_order.hpp"
 
-#include <troupe/support/text.hpp>
+#include <troupe/support/mix.hpp>
 
 #include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <ranges>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
 
-#include "runtime/service/service_id.hpp"
+#include "runtime/cluster/calls/send_order_step.hpp"
 
 namespace troupe::cluster {
 namespace {
 
-// The send that it would wait for may be the very request that waits for it.
-bool is_awaited_by_its_receiver(const wire::Call& call) {
-  if (!call.key().empty())
-    return call.awaited_by().key() == call.key() && call.awaited_by().service() == call.service();
-  const auto& waiting = call.waiting_services();
-  return std::count(waiting.begin(), waiting.end(),
-                    detail::service_id(concat({"services/", call.service()}))) > 0;
+error stopped_links() {
+  return on_the_way({errc::unavailable, "the links of this node were stopped or restarted"});
+}
+
+// An entity is on one member anyway.
+std::string_view member_of_queue(std::string_view key, std::string_view member) {
+  return key.empty() ? member : std::string_view();
 }
 
 }  // namespace
 
-bool send_order::has_several_receivers(const wire::Call& call) const {
-  const service_placement* placement = parts_.directory.find(call.service());
-  return call.key().empty() && call.target().empty() && placement != nullptr &&
-         placement->providers.size() > 1 &&
-         placement->providers.front().offer->kind() == wire::Offer::STATELESS;
-}
+/// The lock of its order guards its members.
+class send_order::mark {
+ public:
+  mark(std::shared_ptr<send_order> order, mark_kind its_kind)
+      : kind(its_kind), order_(std::move(order)) {}
+  // NOLINTNEXTLINE(bugprone-exception-escape): only if memory runs out
+  ~mark() { order_->end_mark(*this); }
+  mark(const mark&) = delete;
+  mark& operator=(const mark&) = delete;
 
-void send_order::start(call_request&& request) {
-  const wire::Call& call = request.call;
-  if (links_ != nullptr && links_->claim(call)) keep_place(call);
-  if (!request.sends) {
-    if (!receivers_.empty()) hold(request);
-    return parts_.calls.start(std::move(request));
+  mark_kind kind;
+  receiver* target = nullptr;
+  queue* blocked = nullptr;  // null unless it is a barrier
+  list<barrier>::iterator place;
+
+ private:
+  std::shared_ptr<send_order> order_;
+};
+
+/// The first sends of a queue, whose entries stay there.
+class send_order::group final : public send_group {
+ public:
+  group(send_order& order, queue& own) : order_(&order), queue_(&own) {}
+
+  [[nodiscard]] send_queue& sends() override { return sends_; }
+  void end(std::size_t count, const error& problem) override {
+    sends_.erase(sends_.begin(), sends_.begin() + static_cast<std::ptrdiff_t>(count));
+    step current(*order_, step::thread::of_actor);
+    for (; count > 0; --count) order_->end(queue_->sends.begin(), problem, current);
   }
-  const std::uint64_t serial = ++last_serial_;
-  const auto [target, is_new] =
-      receivers_.try_emplace({.service = call.service(),
-                              .key = call.key(),
-                              .member = call.target(),
-                              .serial = has_several_receivers(call) ? serial : 0});
-  target->second.sends.push_back({serial, std::move(request)});
-  if (is_new) ready_.emplace(serial, target);
+
+ private:
+  send_order* order_;
+  queue* queue_;
+  send_queue sends_;
+};
+
+std::uint64_t send_order::receiver_hash(std::string_view service, std::string_view key) {
+  return mix(stable_hash(service), stable_hash(key));
 }
 
-send_order::position send_order::keep_place(const wire::Call& call) {
-  const auto target = receivers_.try_emplace({call.service(), call.key(), call.target()}).first;
-  std::list<numbered_send>& sends = target->second.sends;
-  if (std::ranges::all_of(sends, &numbered_send::has_sends))
-    sends.push_back({++last_serial_, {}, false});
+bool send_order::has_receiver(std::uint64_t hash) const {
+  const std::scoped_lock hold(lock_);
+  return receivers_.contains(hash);
+}
+
+std::uint64_t send_order::end_round() const {
+  const std::scoped_lock hold(lock_);
+  return sends_ == 0 ? 0 : last_serial_ + 1;
+}
+
+bool send_order::has_sends_before(std::uint64_t round, std::uint64_t hash) const {
+  const std::scoped_lock hold(lock_);
+  const auto found = receivers_.find(hash);
+  if (found == receivers_.end()) return false;
+  for (const queue& own : found->second.queues) {
+    if (!own.sends.empty() && own.sends.front().serial < round) return true;
+    if (!own.is_ordered) break;  // It is the oldest of these.
+  }
+  return false;
+}
+
+send_order::receiver& send_order::receiver_for(std::uint64_t hash) {
+  receiver& target = receivers_[hash];
+  target.hash = hash;
   return target;
 }
 
-void send_order::take_over(std::vector<call_request> groups) {
-  const auto target = keep_place(groups.front().call);
-  std::list<numbered_send>& sends = target->second.sends;
-  const auto place = std::ranges::find(sends, false, &numbered_send::has_sends);
-  const bool is_first = place == sends.begin();
-  for (call_request& group : groups) sends.insert(place, {place->serial, std::move(group)});
-  sends.erase(place);
-  if (is_first) begin_first(target);
+bool send_order::has_room(const receiver& target, detail::send_mode mode) const {
+  const bool may_wait = mode == detail::send_mode::if_room;
+  const std::size_t divisor = may_wait ? 2 : 1;
+  return std::max(sends(), 2 * target.sends) < max_open_sends / divisor &&
+         std::max(bytes_, 2 * target.bytes) < max_bytes_ / divisor &&
+         (!may_wait || target.sends < enough_sends);
 }
 
-void send_order::hold(call_request& request) {
+send_order::queue* send_order::find_queue(receiver& target, std::string_view member) {
+  for (queue& own : target.queues) {
+    if (!own.is_ordered) break;
+    if (own.member == member) return &own;
+  }
+  return nullptr;
+}
+
+send_order::queue& send_order::add_queue(receiver& target, std::string_view member,
+                                         bool is_ordered) {
+  const auto added =
+      target.queues.emplace(is_ordered ? target.queues.begin() : target.queues.end());
+  added->owner = &target;
+  added->self = added;
+  added->is_ordered = is_ordered;
+  if (!member.empty()) added->member = member;
+  return *added;
+}
+
+send_order::queue& send_order::queue_for(receiver& target, const wire::Call& call,
+                                         const std::string& key) {
+  const std::string_view member = member_of_queue(key, call.target());
+  const bool is_ordered =
+      !key.empty() || !member.empty() || !routes_ || !routes_->is_balanced(call.service());
+  queue* const known = is_ordered ? find_queue(target, member) : nullptr;
+  return known != nullptr ? *known : add_queue(target, member, is_ordered);
+}
+
+send_order::entry& send_order::append(queue& own) {
+  const auto added = own.sends.emplace(own.sends.end());
+  added->owner = &own;
+  added->serial = ++last_serial_;
+  if (own.next == own.sends.end()) own.next = added;
+  ++entries_;
+  return *added;
+}
+
+error send_order::add(std::shared_ptr<const send_kind> kind, const std::string& key,
+                      queued_send&& send, detail::send_mode mode) {
+  const std::uint64_t hash = receiver_hash(kind->call.service(), key);
+  step current(*this, step::thread::any);
+  if (!node_) return stopped_links();
+  receiver& target = receiver_for(hash);
+  if (!has_room(target, mode)) {
+    forget_if_idle(target);
+    return on_the_way({errc::overloaded,
+                       "as many sends wait for the cluster as may: use send_when_ready",
+                       std::chrono::milliseconds(100)});
+  }
+  queue& own = queue_for(target, kind->call, key);
+  entry& added = append(own);
+  added.kind = std::move(kind);
+  added.key = key;
+  added.bytes = send.payload.size();
+  added.send = std::move(send);
+  ++target.sends;
+  ++sends_;
+  target.bytes += added.bytes;
+  bytes_ += added.bytes;
+  advance(own, current);
+  return {};
+}
+
+void send_order::add_group(call_request&& request) {
   const wire::Call& call = request.call;
-  const auto target = receivers_.find({call.service(), call.key(), call.target()});
-  const bool is_command = call.has_order() && call.order().kind() != wire::Order::CHECK_LIVES;
-  if (target == receivers_.end() || is_command || is_awaited_by_its_receiver(call)) return;
-  request.after_send = target->second.last_awaited = target->second.sends.back().serial;
-  if (ready_.erase(target->second.sends.front().serial) > 0) begin_first(target);
+  step current(*this, step::thread::of_actor);
+  queue& own = queue_for(receiver_for(receiver_hash(call.service(), call.key())), call, call.key());
+  append(own).own_group = std::make_unique<call_request>(std::move(request));
+  advance(own, current);
 }
 
-void send_order::begin_first(position target) {
-  call_request& request = target->second.sends.front().request;
-  request.done = [this, target, done = std::move(request.done)](wire::Reply&& reply) {
-    ended_.push_back(target);
-    done(std::move(reply));
-  };
-  deliveries_.start(std::move(request));
+void send_order::end(position ended, const error& problem, step& current) {
+  queue& own = *ended->owner;
+  if (ended->number != 0) leave_stream(*ended);
+  if (ended->kind) {
+    if (ended->send.observer) ended->send.observer->finish(problem.code);
+    if (problem) current.note_loss(ended->kind->call.service(), problem);
+    --own.owner->sends;
+    --sends_;
+    own.owner->bytes -= ended->bytes;
+    bytes_ -= ended->bytes;
+  }
+  if (own.next == ended) ++own.next;
+  current.ended.splice(current.ended.end(), own.sends, ended);
+  --entries_;
 }
 
-void send_order::remove_first(position target) {
-  auto& [sends, last_awaited] = target->second;
-  const std::uint64_t serial = sends.front().serial;
-  if (sends.size() == 1 || std::next(sends.begin())->serial != serial) parts_.calls.resume(serial);
-  sends.pop_front();
-  if (sends.empty()) {
-    receivers_.erase(target);
-  } else if (!sends.front().has_sends) {
-    return;
-  } else if (sends.front().serial <= last_awaited) {
-    begin_first(target);
+void send_order::set_barrier(mark& added, queue& own) {
+  added.target = own.owner;
+  added.blocked = &own;
+  added.place = own.barriers.insert(own.barriers.end(), {++last_serial_, &added});
+}
+
+void send_order::lift_barrier(mark& lifted) {
+  queue& own = *std::exchange(lifted.blocked, nullptr);
+  if (lifted.place->holds_call) --own.held_calls;
+  own.barriers.erase(lifted.place);
+  if (lifted.kind == mark_kind::brief) {
+    lifted.target = nullptr;
   } else {
-    ready_.emplace(sends.front().serial, target);
+    ++lifted.target->marks;
   }
 }
 
-bool send_order::advance() {
-  if (!ended_.empty()) {
-    remove_first(ended_.front());
-    ended_.pop_front();
-    return true;
+std::shared_ptr<void> send_order::add_mark(std::string_view service, std::string_view key,
+                                           std::string_view member, mark_kind kind) {
+  auto added = detail::make_transient<mark>(shared_from_this(), kind);
+  const std::uint64_t hash = receiver_hash(service, key);
+  const step current(*this, step::thread::any);
+  receiver& target = receiver_for(hash);
+  if (kind == mark_kind::begun) {
+    added->target = &target;
+    ++target.marks;
+  } else {
+    member = member_of_queue(key, member);
+    queue* const known = find_queue(target, member);
+    set_barrier(*added, known != nullptr ? *known : add_queue(target, member, true));
   }
-  if (deliveries_.advance()) return true;
-  const std::size_t under_way = receivers_.size() - ready_.size();
-  if (ready_.empty() || 4 * under_way >= parts_.context.settings.max_calls) return false;
-  begin_first(ready_.extract(ready_.begin()).mapped());
-  return true;
+  return added;
+}
+
+void send_order::end_mark(mark& ended) {
+  step current(*this, step::thread::any);
+  if (queue* const own = ended.blocked) {
+    ended.kind = mark_kind::brief;
+    lift_barrier(ended);
+    advance(*own, current);
+  } else if (ended.target != nullptr) {
+    --ended.target->marks;
+    forget_if_idle(*ended.target);
+  }
+}
+
+// A call without a mark of its own follows all sends so far.
+void send_order::place(call_request& request, bool may_wait) {
+  if (!request.order_mark && !has_entries()) return;
+  const wire::Call& call = request.call;
+  const std::uint64_t hash = receiver_hash(call.service(), call.key());
+  std::shared_ptr<void> former;
+  step current(*this, step::thread::of_actor);
+  const auto target = receivers_.find(hash);
+  queue* const own = target == receivers_.end()
+                         ? nullptr
+                         : find_queue(target->second, member_of_queue(call.key(), call.target()));
+  auto* placed = static_cast<mark*>(request.order_mark.get());
+  queue* const blocked = placed != nullptr ? placed->blocked : nullptr;
+  const bool waits = may_wait && own != nullptr && !own->sends.empty() &&
+                     (blocked != own || own->sends.front().serial < placed->place->serial);
+  if (blocked != nullptr && !(waits && blocked == own)) {
+    lift_barrier(*placed);
+    advance(*blocked, current);
+  }
+  if (!waits) {
+    if (placed != nullptr && placed->target == nullptr) former = std::move(request.order_mark);
+    return;
+  }
+  if (blocked != own) {
+    former = std::exchange(request.order_mark,
+                           detail::make_transient<mark>(shared_from_this(), mark_kind::lasting));
+    placed = static_cast<mark*>(request.order_mark.get());
+    set_barrier(*placed, *own);
+  }
+  if (!std::exchange(placed->place->holds_call, true)) ++own->held_calls;
+  request.after_send = placed->place->serial;
+  advance(*own, current);
+}
+
+send_order::barrier* send_order::due_barrier(queue& own) {
+  if (own.held_calls == 0) return nullptr;
+  for (barrier& each : own.barriers) {
+    if (!own.sends.empty() && own.sends.front().serial < each.serial) break;
+    if (each.holds_call) return &each;
+  }
+  return nullptr;
+}
+
+void send_order::advance(queue& own, step& current) {
+  const bool has_group = fill_stream(own, current);
+  if (has_group || due_barrier(own) != nullptr)
+    return list_for_actor(own, own.held_calls > 0 ? &awaited_ : &ready_, current);
+  list_for_actor(own, nullptr, current);
+  if (!own.sends.empty() || !own.barriers.empty() || own.is_at_actor) return;
+  receiver& target = *own.owner;
+  target.queues.erase(own.self);
+  forget_if_idle(target);
+}
+
+void send_order::list_for_actor(queue& own, list<queue*>* target, step& current) {
+  if (own.listed_in == target) return;
+  if (own.listed_in != nullptr) own.listed_in->erase(own.place);
+  own.listed_in = target;
+  if (target == nullptr) return;
+  own.place = target->insert(target->end(), &own);
+  current.has_listed = true;
+}
+
+void send_order::forget_if_idle(receiver& target) {
+  if (target.queues.empty() && target.marks == 0) receivers_.erase(auto(target.hash));
+}
+
+std::optional<send_order::work> send_order::take_work(std::size_t max_groups) {
+  if (!has_work_.load(std::memory_order_acquire)) return std::nullopt;
+  step current(*this, step::thread::of_actor);
+  while (!awaited_.empty() || (!ready_.empty() && groups_ < max_groups)) {
+    queue& own = *(awaited_.empty() ? ready_ : awaited_).front();
+    list_for_actor(own, nullptr, current);
+    std::optional<work> next;
+    if (const barrier* const due = due_barrier(own)) {
+      next.emplace(due->serial);
+      due->owner->kind = mark_kind::lasting;  // No stream may take a send before the call has left.
+      lift_barrier(*due->owner);
+    } else if (fill_stream(own, current)) {
+      next.emplace(take_group(own));
+    }
+    advance(own, current);
+    if (next) return next;
+  }
+  has_woken_ = false;
+  return std::nullopt;
+}
+
+call_request send_order::take_group(queue& own) {
+  own.is_at_actor = true;
+  own.needs_actor = false;
+  ++groups_;
+  entry& first = own.sends.front();
+  if (first.own_group) {
+    call_request request = std::move(*std::exchange(first.own_group, nullptr));
+    request.done = [this, &own, done = std::move(request.done)](wire::Reply&& reply) {
+      {
+        step current(*this, step::thread::of_actor);
+        end(own.sends.begin(), {}, current);
+      }
+      end_group(own);
+      done(std::move(reply));
+    };
+    return request;
+  }
+  const auto taken = std::make_shared<group>(*this, own);
+  const std::uint64_t limit = own.barriers.empty() ? UINT64_MAX : own.barriers.front().serial;
+  for (entry& each : own.sends | std::views::take(max_batch_sends)) {
+    if (each.serial > limit || !each.kind || *each.kind != *first.kind || each.key != first.key)
+      break;
+    each.send.observer = taken->sends().emplace_back(std::move(each.send)).observer;
+  }
+  call_request request{.call = first.kind->call,
+                       .deadline = time_point::max(),
+                       .done = [this, &own](const wire::Reply& /*reply*/) { end_group(own); },
+                       .cancel = first.kind->cancel,
+                       .sends = taken};
+  if (!first.key.empty()) request.call.set_key(first.key);
+  return request;
+}
+
+void send_order::end_group(queue& own) {
+  step current(*this, step::thread::of_actor);
+  own.is_at_actor = false;
+  --groups_;
+  advance(own, current);
+}
+
+void send_order::attach(std::shared_ptr<sending_node> node) {
+  const std::scoped_lock hold(lock_);
+  node_ = std::move(node);
+}
+
+void send_order::set_routes(std::shared_ptr<const send_routes> routes) {
+  const std::scoped_lock hold(lock_);
+  routes_.swap(routes);
+}
+
+void send_order::detach() {
+  set_routes(nullptr);
+  std::map<std::uint64_t, stream> streams;
+  step current(*this, step::thread::of_actor);
+  std::vector<queue*> all;
+  for (receiver& target : receivers_ | std::views::values) {
+    for (queue& own : target.queues) all.push_back(&own);
+  }
+  for (queue* const own : all) {
+    while (!own->sends.empty()) end(own->sends.begin(), stopped_links(), current);
+    own->is_at_actor = false;
+    advance(*own, current);
+  }
+  streams.swap(streams_);
+  groups_ = 0;
+  has_woken_ = false;
+  current.drops_node = true;
 }
 
 }  // namespace troupe::cluster

@@ -8,13 +8,6 @@
 namespace troupe::cluster {
 namespace {
 
-// The conversions of a program take a string.
-detail::any_result decode_send(const local_service& service, std::string_view payload) {
-  if (payload.size() > max_recycled_bytes) return service.decode_request(std::string(payload));
-  thread_local std::string text;
-  return service.decode_request(text.assign(payload));
-}
-
 /// Only one of its sends is open at a time, so it needs no lock. Each is a call, whose response the sender's node waits for.
 class send_run final : public std::enable_shared_from_this<send_run> {
  public:
@@ -54,10 +47,10 @@ class send_run final : public std::enable_shared_from_this<send_run> {
     const int index = sends_.first + succeeded_;
     if (index == sends_.end || (succeeded_ > 0 && now > last_start_)) return finish(std::nullopt);
     const batched_send send = send_at(*sends_.columns, index);
-    detail::any_result content = decode_send(*service_, send.payload);
+    detail::any_result content = service_->decode_request(send.payload);
     if (!content) return finish(reply_to_unreadable(content.error()));
     detail::outgoing_request request{.content = *std::move(content),
-                                     .deadline = now + common_.times.of_each,
+                                     .deadline = now + common_.time,
                                      .id = {send.request_id},
                                      .trace = trace_in(send),
                                      .attributes = common_.attributes,
@@ -115,7 +108,7 @@ class send_run final : public std::enable_shared_from_this<send_run> {
       service_->actors() ? service_->actors()->directory().find_or_add(std::string(sends_.key))
                          : nullptr;
   series_callback done_;
-  time_point last_start_ = common_.times.last_start;
+  time_point last_start_ = sends_.last_start;
   int succeeded_ = 0;
   std::atomic<int> steps_ = 0;  // that `go_on` has yet to finish
 };
@@ -133,14 +126,14 @@ void run_sends_of(std::shared_ptr<const local_service> service, const send_serie
   const received_sends& received = *series.sends;
   const auto kept =
       std::make_shared<std::pair<sends_in_common, std::shared_ptr<const received_sends>>>(
-          sends_in_common(std::move(service), received.call, {series.time, series.last_start}),
-          series.sends);
+          sends_in_common(std::move(service), received.call, series.time), series.sends);
   arrivals.run(std::bind_front(begin_sends,
                                arrived_sends{.common = {kept, &kept->first},
                                              .columns = &received.batch,
                                              .key = received.call.key(),
                                              .first = series.first,
                                              .end = count_of(received.batch),
+                                             .last_start = series.last_start,
                                              .begins_batch = series.first == 0},
                                std::move(done)));
 }

@@ -5,28 +5,29 @@
 
 namespace troupe::cluster {
 
-/// What the sends of one or more batches share.
+/// What the sends of a batch, or some of a stream, share.
 struct sends_in_common {
   sends_in_common(std::shared_ptr<const local_service> its_service, const wire::Call& call,
-                  send_times its_times)
+                  duration its_time)
       : service(std::move(its_service)),
         attributes(attributes_of(call, {})),
         origin(origin_in(call)),
-        times(its_times) {}
+        time(its_time) {}
 
   std::shared_ptr<const local_service> service;
   detail::shared_attributes attributes;
   detail::call_origin origin;
-  send_times times;
+  duration time;  // of each
 };
 
 struct arrived_sends {
   std::shared_ptr<const sends_in_common>
       common;  // It keeps the columns and the key, until `done` has returned.
   const wire::SendBatch* columns = nullptr;
-  std::string_view key;
+  std::string_view key = {};
   int first = 0;
   int end = 0;
+  time_point last_start;  // of all but the first
   bool begins_batch = true;
 };
 

@@ -124,13 +124,12 @@ void post_watch(const shared_hub& hub, new_watch added, const life_finder& find_
   if (find_life) find_life(watched);
   // No later message may end the actor before it has its life.
   if (watched.life() == 0 && !added.record.cancels())
-    added.order_mark = hub->order_mark(added.record.service(), watched.key());
-  const std::uint64_t receiver =
-      open_messages::receiver_hash(added.record.service(), watched.key());
-  hub->watch_tasks.post(
-      hub, [kept = std::make_shared<new_watch>(std::move(added)), counted = hub->posts->add()](
-               cluster_state& state) { state.watches().add(std::move(*kept)); });
-  hub->messages.note_call(receiver);
+    added.order_mark = hub->order()->add_mark(added.record.service(), watched.key(), {},
+                                              send_order::mark_kind::lasting);
+  hub->post_paced([kept = std::make_shared<new_watch>(std::move(added)),
+                   counted = hub->count_post()](cluster_state& state) {
+    state.watches().add(std::move(*kept));
+  });
 }
 
 error hold_change(const shared_hub& hub, new_watch added, life_finder find_life) {
@@ -175,7 +174,7 @@ void find_spawned_life(const shared_hub& hub, const std::shared_ptr<detail::enti
 
 class hub_access final : public detail::actor_network {
  public:
-  explicit hub_access(const shared_hub& hub) : hub_(hub), member_(hub->identity.name) {}
+  explicit hub_access(const shared_hub& hub) : hub_(hub), member_(hub->setup().identity.name) {}
 
   [[nodiscard]] const std::string& member() const override { return member_; }
 
@@ -254,7 +253,7 @@ error start_watch(const shared_hub& hub, wire::Watch record, const shared_client
                   const detail::any_value& notice, life_finder find_life) {
   const shared_client present = present_client(watcher);
   set_watcher(record, present);
-  new_watch added{.record = std::move(record), .counted = hub->watches->add(max_watches)};
+  new_watch added{.record = std::move(record), .counted = hub->count_watch(max_watches)};
   if (!added.counted) {
     return caused_by(failure_cause::limit,
                      {errc::overloaded, "a node has at most 1,048,576 watches across the cluster"});
@@ -280,8 +279,7 @@ void cancel_watch(const shared_hub& hub, wire::Watch record, const shared_client
   set_watcher(record, present);
   record.set_cancels(true);
   // A rejection counts as a lost message.
-  std::ignore =
-      submit_watch(hub, {.record = std::move(record), .counted = hub->watches->add()}, {});
+  std::ignore = submit_watch(hub, {.record = std::move(record), .counted = hub->count_watch()}, {});
 }
 
 // For a key of the cluster, `node_gone` may be a move. A review finds out.
@@ -299,10 +297,8 @@ std::uint64_t mark_life(const shared_hub& hub, detail::entity_cell& cell, std::u
     ended.set_key(actor.name);
     ended.set_life(life);
     set_end(ended, end);
-    alive->watch_tasks.post(
-        alive, [service = actor.keys().name(), ended = std::move(ended)](cluster_state& state) {
-          state.lives().announce_end(service, ended);
-        });
+    alive->post_paced([service = actor.keys().name(), ended = std::move(ended)](
+                          cluster_state& state) { state.lives().announce_end(service, ended); });
   };
   return new_life;
 }
@@ -310,7 +306,7 @@ std::uint64_t mark_life(const shared_hub& hub, detail::entity_cell& cell, std::u
 std::uint64_t random_life(const cluster_hub& hub) {
   request_id id;
   trace_id trace;
-  hub.host->assign_ids(id, trace);
+  hub.host()->assign_ids(id, trace);
   return mix(trace.high, trace.low) | 1U;
 }
 

@@ -65,9 +65,9 @@ error add_dead_letters(const durable_store& shared, detail::background_work& fou
 result<detail::background_work> inspect_keys(const cluster_hub& hub) {
   detail::background_work found;
   // What is found has the times of the simulation's own clock.
-  const duration lead = detail::simulated_store::epoch - hub.host->parts().simulated_epoch;
-  const time_point now = hub.host->now();
-  const auto desired = hub.desired.get();
+  const duration lead = detail::simulated_store::epoch - hub.host()->parts().simulated_epoch;
+  const time_point now = hub.now();
+  const auto desired = hub.desired();
   for (const auto& named : desired->services) {
     if (!named.second->keys) continue;
     named.second->keys->inspect([&](const detail::entity_cell& key) {
@@ -75,9 +75,9 @@ result<detail::background_work> inspect_keys(const cluster_hub& hub) {
     });
   }
   if (found.next_timer != time_point::max()) found.next_timer -= lead;
-  const auto rows = hub.store.query(R"(SELECT lease, value FROM troupe_values
+  const auto rows = hub.store().query(R"(SELECT lease, value FROM troupe_values
       WHERE key = 'timers' AND lease LIKE '%:%' AND length(value) > 0)",
-                                    {});
+                                      {});
   if (!rows) return rows.error();
   for (const std::vector<std::string>& row : *rows) {
     wire::KeyTimers stored;
@@ -85,14 +85,14 @@ result<detail::background_work> inspect_keys(const cluster_hub& hub) {
       return error{errc::internal, "the timers of a key are damaged"};
     add_stored_work(row.at(0), stored, now - lead, found);
   }
-  if (error problem = add_dead_letters(hub.store, found)) return problem;
+  if (error problem = add_dead_letters(hub.store(), found)) return problem;
   // Keys stay for the window of their idempotency keys, which is longer than a run.
-  const auto dead_rows = hub.store.select<std::uint64_t>(R"(
+  const auto dead_rows = hub.store().select<std::uint64_t>(R"(
       SELECT count(*) FROM (SELECT name FROM troupe_leases UNION ALL SELECT lease FROM troupe_values)
       WHERE name LIKE '%:%' AND name NOT IN (
         SELECT lease FROM troupe_values WHERE key = 'state' OR key LIKE 'dead-letter/%'
           OR ((key = 'timers' OR key LIKE 'requests/%') AND length(value) > 0)))",
-                                                         {});
+                                                           {});
   if (!dead_rows) return dead_rows.error();
   found.dead_rows = dead_rows->front();
   return found;

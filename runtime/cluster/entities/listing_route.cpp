@@ -44,7 +44,7 @@ struct key_page_request {
 // The order is that of the table's index, and so depends on the collation of the database.
 void page_from_store(const cluster_hub& hub, const key_page_request& page) {
   using names = std::vector<std::string>;
-  const auto select = [database = hub.store, page] {
+  const auto select = [database = hub.store(), page] {
     return database.select<std::string>(
         R"(
         SELECT lease FROM troupe_values
@@ -52,7 +52,7 @@ void page_from_store(const cluster_hub& hub, const key_page_request& page) {
         ORDER BY lease LIMIT $3)",
         {lease_of(page.service, ""), lease_of(page.service, page.after), std::int64_t{page.limit}});
   };
-  hub.store_threads.run<names>(max_key_page_time, select, [page](result<names> leases) {
+  hub.threads().store.run<names>(max_key_page_time, select, [page](result<names> leases) {
     if (!leases) return page.fail(leases.error());
     for (std::string& name : *leases) name = key_of(page.service, name);
     page.respond_with(*std::move(leases));

@@ -67,8 +67,9 @@ void node_actors::end_spawned() {
 std::string node_actors::encode(const actor_down& down, bool names_its_type) const {
   std::string bytes = down.to_proto().SerializeAsString();
   if (!names_its_type) return bytes;
-  return detail::named_message{detail::down_message::GetTypeName(), std::move(bytes)}
-      .SerializeAsString();
+  std::string named = detail::named_message::prefix_of(detail::down_message::GetTypeName());
+  detail::named_message::append_size(bytes.size(), named);
+  return named + bytes;
 }
 
 }  // namespace troupe::cluster

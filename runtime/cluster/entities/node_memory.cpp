@@ -109,7 +109,7 @@ class node_memory final : public key_memory {
     const detail::key_command command{
         [&](entity_cell& cell, key_effects& effects) { apply_editor(edit, cell, effects, hub_); }};
     if (detail::run_if_idle(*keys_, key, command)) return true;
-    if (keys_->now() < hub_->desired.get()->move_deadline) return false;
+    if (keys_->now() < hub_->desired()->move_deadline) return false;
     detail::free_for_move(*keys_, key);
     return detail::run_if_idle(*keys_, key, command);
   }

@@ -8,7 +8,7 @@
 namespace troupe::cluster {
 
 class cluster_state;
-struct cluster_hub;
+class cluster_hub;
 
 /// Posts tasks to the cluster's actor in their order, and keeps back those beyond `max_posted`. So a million of them
 /// delay no heartbeat. Whoever adds them must bound their number.

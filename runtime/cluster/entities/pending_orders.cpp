@@ -224,14 +224,14 @@ class letter_replay : public std::enable_shared_from_this<letter_replay> {
     if (--open_keys_ > 0) return;
     // Later letters must not overtake those that have failed.
     if (progress_.failed > 0) progress_.next.clear();
-    if (progress_.next.empty() || hub_->host->now() >= end_) return done_(progress_);
+    if (progress_.next.empty() || hub_->now() >= end_) return done_(progress_);
     read_page();
   }
 
   const std::shared_ptr<cluster_hub> hub_;
   pending_search search_;
   const std::function<void(result<replay_progress>)> done_;
-  const time_point end_ = hub_->host->now() + replay_slice;
+  const time_point end_ = hub_->now() + replay_slice;
   replay_progress progress_;
   std::size_t open_keys_ = 0;
 };
@@ -250,9 +250,10 @@ void find_pending_page(const std::shared_ptr<cluster_hub>& hub, const pending_se
       rest.cursor.clear();
       if (rest.filter.limit != SIZE_MAX) rest.filter.limit -= timers.entries.size();
     }
-    hub->store_threads.run<pending_page>(
+    hub->threads().store.run<pending_page>(
         pending_order_time,
-        std::bind_front(read_stored_page, hub->store, state.members().store_id(), std::move(rest)),
+        std::bind_front(read_stored_page, hub->store(), state.members().store_id(),
+                        std::move(rest)),
         [hub, search, done, timers = std::move(timers.entries)](result<pending_page> page) {
           if (!page) return done(std::move(page));
           page->entries.insert(page->entries.end(), timers.begin(), timers.end());
@@ -271,8 +272,8 @@ void change_pending_entry(const std::shared_ptr<cluster_hub>& hub, wire::Order::
     // The work of a service that is gone has no owner.
     if (kind == wire::Order::DROP_WORK &&
         service_directory(state.members()).find(entry.service) == nullptr) {
-      return hub->store_threads.run<bool>(
-          pending_order_time, std::bind_front(drop_in_store, hub->store, entry),
+      return hub->threads().store.run<bool>(
+          pending_order_time, std::bind_front(drop_in_store, hub->store(), entry),
           [done](const result<bool>& is_found) {
             done(is_found ? check_entry_found(*is_found) : is_found.error());
           });
@@ -307,13 +308,13 @@ void end_subscription(const std::shared_ptr<cluster_hub>& hub, const std::string
   call.set_priority(wire::Call::URGENT);
   call.set_request_id(1);  // A handler sees 0 as no request.
   const std::string lease = lease_of(call.service(), call.key());
-  hub->store_threads.run<stored_value>(
-      pending_order_time, [hub, lease] { return hub->store.get(lease, "state"); },
+  hub->threads().store.run<stored_value>(
+      pending_order_time, [hub, lease] { return hub->store().get(lease, "state"); },
       [hub, call, subscriber, done](const result<stored_value>& saved) {
         if (const error problem = saved ? check_subscription(*saved, subscriber) : saved.error())
           return done(problem);
         hub->call({.call = call,
-                   .deadline = hub->host->now() + pending_order_time,
+                   .deadline = hub->now() + pending_order_time,
                    .done = [done](const wire::Reply& reply) { done(error_in(reply)); }});
       });
 }

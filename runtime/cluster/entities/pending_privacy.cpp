@@ -124,9 +124,10 @@ class work_in_memory final : public personal_data_holder {
     const cluster_task task{[is_done, is_chosen = std::move(is_chosen)](cluster_state& state) {
       state.incoming().forget_work(is_chosen, [is_done] { is_done->set(true); });
     }};
-    if (hub_->run_simulated) hub_->run_simulated(task);
-    if (hub_->simulated || !hub_->post(task)) return {};  // Without the actor there are no keys.
-    if (is_done->wait_until(hub_->host->now() + std::chrono::seconds(5))) return {};
+    hub_->run_if_simulated(task);
+    if (hub_->setup().simulated || !hub_->post(task))
+      return {};  // Without the actor there are no keys.
+    if (is_done->wait_until(hub_->now() + std::chrono::seconds(5))) return {};
     return {errc::unavailable, "the keys of this node were not searched within 5 s"};
   }
 

@@ -172,7 +172,7 @@ void change_work(wire::Order::Kind kind, const pending_request& order) {
                             .key = order.search.filter.key.value_or(""),
                             .id = text_parameter(order.request, "id")};
   const bool drops = kind == wire::Order::DROP_WORK;
-  if (const error problem = drops ? check_legal_holds(order.hub->store, entry) : error{})
+  if (const error problem = drops ? check_legal_holds(order.hub->store(), entry) : error{})
     return order.respond(error_response(problem));
   if (order.is_admitted(drops ? "cluster drop" : "cluster retry", entry.service))
     change_pending_entry(order.hub, kind, entry, order.confirmation());

@@ -22,10 +22,11 @@ namespace {
 void add_values_of(const store_request& write, std::vector<store::leased_value>& values) {
   const store::lease_term term{write.lease, write.fencing};
   const bool erases = write.kind == store_request::action::erase_key;
-  if (!erases && !write.keeps_state) values.push_back({term, "state", {write.value}});
+  if (!erases && !write.keeps_state) values.push_back({term, "state", {write.value}, write.present.state});
   if (write.timers && !(erases && write.timers->empty()))
-    values.push_back({term, "timers", {*write.timers}});
-  for (const auto& [name, row] : write.rows) values.push_back({term, name, {row}});
+    values.push_back({term, "timers", {*write.timers}, write.present.timers});
+  for (const auto& [name, row] : write.rows) 
+    values.push_back({term, name, {row}, write.present.requests && name == "requests"});
 }
 
 void write_one_key(store::sql_connection& connection, const store_request& write) {
@@ -159,6 +160,7 @@ result<store_response> build_indexes_in(store::database& pool, const store_secti
 result<store_response> write_keys_in(store::database& pool,
                                      const std::vector<store_request>& writes) {
   std::vector<store::leased_value> values;
+  values.reserve(2 * writes.size());
   for (const store_request& write : writes) add_values_of(write, values);
   return query_for(writes.front(), pool, [&](store::sql_connection& connection) {
     try {

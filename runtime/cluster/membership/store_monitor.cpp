@@ -71,21 +71,21 @@ store_monitor::store_monitor(std::shared_ptr<cluster_hub> hub,
                              std::shared_ptr<metric_registry> metrics, const std::string& node_id)
     : hub_(std::move(hub)),
       metrics_(std::move(metrics)),
-      witness_(std::make_shared<store_witness>(node_id, hub_->log)) {
-  hub_->store.implementation()->pool.watch(witness_);
+      witness_(std::make_shared<store_witness>(node_id, hub_->log())) {
+  hub_->store().implementation()->pool.watch(witness_);
   show_losses(*metrics_, [witness = witness_] { return static_cast<double>(witness->losses()); });
 }
 
 void store_monitor::tick() {
-  const time_point now = hub_->host->now();
-  const bool is_full = now >= next_full_visit_ || hub_->has_cleared_losses.exchange(false);
-  const bool has_used_keys = hub_->has_used_keys.exchange(false);
+  const time_point now = hub_->now();
+  const bool is_full = now >= next_full_visit_ || hub_->take_store_use(store_use::cleared_losses);
+  const bool has_used_keys = hub_->take_store_use(store_use::keys);
   if (!is_full && !has_used_keys && witness_->generation() == generation_) return;
   generation_ = witness_->generation();
   if (is_full) next_full_visit_ = now + store_witness::idle_period;
 
-  const auto view = hub_->view->get();
-  const auto desired = hub_->desired.get();
+  const auto view = hub_->view();
+  const auto desired = hub_->desired();
   store_witness::observer self{view->self, {}, present_peers(*view)};
   std::set<std::string> keyed_services;
   bool needs_store = has_used_keys;
@@ -95,7 +95,7 @@ void store_monitor::tick() {
     if (service->offer.kind() == wire::Offer::KEYED_IN_STORE) self.services.insert(name);
     if (service->offer.kind() == wire::Offer::SINGLETON) self.singletons.insert(name);
   }
-  if (needs_store && view->problem.empty() && hub_->store.status().problem.empty())
+  if (needs_store && view->problem.empty() && hub_->store().status().problem.empty())
     visit_store(self, is_full);
   if (!is_full) return;
   if (!needs_store) stored_ = {};
@@ -104,24 +104,25 @@ void store_monitor::tick() {
 
 // The store logs, counts and reports its failures itself.
 void store_monitor::visit_store(const store_witness::observer& self, bool is_full) {
-  const time_point start = hub_->host->now();
-  static_cast<void>(hub_->store.implementation()->pool.run([&](store::sql_connection& connection) {
-    const std::int64_t time_ms = witness_->renew_mark(connection, self);
-    const std::uint64_t generation = witness_->generation();
-    hub_->post({[time_ms, start, end = hub_->host->now(), generation,
-                 has_lost = witness_->read_reports(connection)](cluster_state& state) {
-      if (has_lost) state.incoming().forget_stored_keys();
-      if (generation != 0) state.observe_database_clock(time_ms, start, end);
-      if (generation != state.context().store_generation)
-        state.context().store.execute(generation_check(), [](const result<store_response>&) {});
-    }});
-    if (!is_full) return;
-    witness_->find_strangers(connection, self);
-    if (!store::has_key_indexes(connection)) return;  // The count would read all keys.
-    connection.begin_snapshot();
-    stored_ = count_pending_work(connection, hub_->now_ms(), *hub_->clock->get());
-    connection.execute_script("COMMIT");
-  }));
+  const time_point start = hub_->now();
+  static_cast<void>(
+      hub_->store().implementation()->pool.run([&](store::sql_connection& connection) {
+        const std::int64_t time_ms = witness_->renew_mark(connection, self);
+        const std::uint64_t generation = witness_->generation();
+        hub_->post({[time_ms, start, end = hub_->now(), generation,
+                     has_lost = witness_->read_reports(connection)](cluster_state& state) {
+          if (has_lost) state.incoming().forget_stored_keys();
+          if (generation != 0) state.observe_database_clock(time_ms, start, end);
+          if (generation != state.context().store_generation)
+            state.context().store.execute(generation_check(), [](const result<store_response>&) {});
+        }});
+        if (!is_full) return;
+        witness_->find_strangers(connection, self);
+        if (!store::has_key_indexes(connection)) return;  // The count would read all keys.
+        connection.begin_snapshot();
+        stored_ = count_pending_work(connection, hub_->now_ms(), *hub_->clock()->get());
+        connection.execute_script("COMMIT");
+      }));
 }
 
 void store_monitor::report_pending_work(const std::set<std::string>& keyed_services) {

@@ -36,26 +36,26 @@ http_response quarantine_page(const node_quarantine& quarantine) {
 
 error change_quarantine(const cluster_hub& hub, std::string_view order,
                         const http_request& request) {
-  const auto table = hub.quarantine->table();
+  const auto table = hub.quarantine()->table();
   const quarantine_entry* const held = table->find(
       parse_number<std::uint64_t>(request.parameter("id").value_or(""), 16).value_or(0));
   if (held == nullptr || !quarantine_table::is_held(*held))
     return {errc::bad_input,
             "id: the quarantine has no such request; `troupe cluster quarantine` lists them"};
   if (error problem =
-          hub.store.audit({request.user, concat({"cluster quarantine ", order}),
-                           concat({held->service(), " ", hex_number(held->fingerprint(), 16)})},
-                          when_down::queue)) {
+          hub.store().audit({request.user, concat({"cluster quarantine ", order}),
+                             concat({held->service(), " ", hex_number(held->fingerprint(), 16)})},
+                            when_down::queue)) {
     problem.text.insert(0, "the order cannot be recorded in the audit log: ");
     return problem;
   }
   quarantine_entry changed = *held;
   changed.set_state(order == "drop" ? wire::Quarantine::DROPPED : wire::Quarantine::RELEASED);
-  changed.set_changed_ms(std::max(hub.quarantine->now_ms(), held->changed_ms() + 1));
-  hub.quarantine->merge(changed);
+  changed.set_changed_ms(std::max(hub.quarantine()->now_ms(), held->changed_ms() + 1));
+  hub.quarantine()->merge(changed);
   // Links that do not run send it when they are back, and a store that is down gets it later.
   hub.post({[changed](cluster_state& state) { state.announce(changed); }});
-  hub.quarantine->maintain();
+  hub.quarantine()->maintain();
   return {};
 }
 
@@ -69,7 +69,7 @@ void add_quarantine_routes(std::vector<http_route>& routes,
                     .access = http_access::operator_,
                     .executor = http_executor::status,
                     .handler = [hub](const http_request&, const http_responder& respond) {
-                      respond(quarantine_page(*hub->quarantine));
+                      respond(quarantine_page(*hub->quarantine()));
                     }});
   const auto add = [&](const char* order, const char* description) {
     routes.push_back(
@@ -81,7 +81,7 @@ void add_quarantine_routes(std::vector<http_route>& routes,
          .executor = http_executor::control,
          .handler = [hub, order](const http_request& request, const http_responder& respond) {
            const error problem = change_quarantine(*hub, order, request);
-           respond(problem ? error_response(problem) : quarantine_page(*hub->quarantine));
+           respond(problem ? error_response(problem) : quarantine_page(*hub->quarantine()));
          }});
     routes.back().parameters = {
         {.name = "id", .description = "Its id in the quarantine.", .required = true}};

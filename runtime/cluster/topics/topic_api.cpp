@@ -21,7 +21,7 @@ using cluster::wire::TopicRequest;
 
 // The other members would reject a record with too many services.
 void check_room_for_offer(const cluster::cluster_hub& hub) {
-  const auto desired = hub.desired.get();
+  const auto desired = hub.desired();
   std::size_t bytes = 0;
   for (const auto& [path, local] : desired->services) bytes += local->offer.ByteSizeLong();
   if (bytes <= cluster::max_record_bytes * 3 / 4) return;
@@ -68,7 +68,7 @@ error check_stored_subscriber(const topic_parts& parts, const std::string& servi
     return error{errc::bad_input, concat({"the service '", service_name, "' cannot subscribe to '",
                                           parts.name, "': ", reason})};
   };
-  const auto desired = parts.hub->desired.get();
+  const auto desired = parts.hub->desired();
   const cluster::local_service* local = desired->find(service_name);
   if (local == nullptr) return rejection("subscribe on a node that runs it");
   const detail::codec& request = local->codecs.request;
@@ -101,7 +101,7 @@ struct any_topic::node_services {
     throw std::runtime_error(concat({"the topic '", parts->name, "' has ended with its node"}));
   }
   [[nodiscard]] bool has(const std::string& subscription, bool on_each_node) const {
-    return parts->hub->desired.get()->services.contains(
+    return parts->hub->desired()->services.contains(
         parts->path_of(topic_parts::child_for(subscription, on_each_node)));
   }
 };
@@ -210,7 +210,7 @@ error any_topic::publish_encoded(const key_context& key, std::string event) cons
   const topic_parts& parts = *stored_services().parts;
   // The topic must be able to store all copies of the event, and as much again for their addresses.
   const std::size_t max_bytes =
-      parts.hub->settings.message_limit_bytes / 4 / parts.settings.max_outbox;
+      parts.hub->settings().message_limit_bytes / 4 / parts.settings.max_outbox;
   const result<TopicRequest> request =
       topic_publication(parts, std::move(event), std::min(max_bytes, max_topic_event_bytes));
   if (!request) return request.error();

@@ -24,7 +24,7 @@ topic_parts::topic_parts(std::shared_ptr<const cluster_hub> node, std::string to
       type(std::move(event_type)),
       settings(chosen),
       open_in_node_(std::move(open_in_node)),
-      metrics_(hub->host->parts().node_metrics),
+      metrics_(hub->host()->parts().node_metrics),
       published_(metrics_->counter("troupe_topic_published_total",
                                    "Events for the subscriptions that are not stored",
                                    {{"topic", name}})),
@@ -69,14 +69,14 @@ error topic_parts::check_type(const std::string& expected, const std::string& fo
 
 detail::outgoing_request topic_parts::accepted_request(detail::any_value content) const {
   detail::outgoing_request request{.content = std::move(content), .deadline = {}};
-  hub->host->assign_ids(request.id, request.trace);
+  hub->host()->assign_ids(request.id, request.trace);
   return request;
 }
 
 void topic_parts::call(const topic_service& target, wire::TopicRequest request, duration max_time,
                        std::move_only_function<void(const error&)> done) const {
   detail::outgoing_request sent = accepted_request(detail::to_any(std::move(request)));
-  sent.deadline = hub->host->now() + max_time;
+  sent.deadline = hub->now() + max_time;
   target.client()->send(std::move(sent),
                         [done = std::move(done)](const detail::any_result& response) mutable {
                           done(response ? error{} : response.error());
@@ -89,7 +89,7 @@ std::shared_ptr<const void> topic_parts::hold_events() const {
 }
 
 bool topic_parts::is_stopping() const {
-  const auto permit = hub->host->enter();
+  const auto permit = hub->host()->enter();
   return !permit && permit.error().code == errc::stopping;
 }
 
@@ -103,10 +103,10 @@ void topic_parts::count_dropped(topic_drop reason, std::size_t events, const std
   const auto before = static_cast<std::size_t>(dropped_[index]->Value());
   dropped_[index]->Increment(static_cast<double>(events));
   if (std::bit_width(before + events) == std::bit_width(before)) return;
-  hub->log.warn("topic_events_dropped", {{"service", path},
-                                         {"reason", topic_drop_names[index]},
-                                         {"total", std::to_string(before + events)},
-                                         {"error", text}});
+  hub->log().warn("topic_events_dropped", {{"service", path},
+                                           {"reason", topic_drop_names[index]},
+                                           {"total", std::to_string(before + events)},
+                                           {"error", text}});
 }
 
 }  // namespace troupe::cluster

@@ -59,8 +59,8 @@ void topic_publisher::operator()(const wire::TopicRequest& request, call_context
 }
 
 void topic_publisher::update_subscriptions() {
-  const auto view = parts_->hub->view->get();
-  const auto desired = parts_->hub->desired.get();
+  const auto view = parts_->hub->view();
+  const auto desired = parts_->hub->desired();
   if (view == view_.lock() && desired == desired_.lock()) return;
   view_ = view;
   desired_ = desired;
@@ -97,7 +97,7 @@ void topic_publisher::send_batch(const address& target) {
   if (!held_) held_ = parts_->hold_events();
   wire::TopicRequest batch = parts_->make_request(wire::TopicRequest::PUBLISH);
   const std::size_t full_bytes =
-      std::min<std::size_t>(max_topic_event_bytes, parts_->hub->settings.message_limit_bytes / 4);
+      std::min<std::size_t>(max_topic_event_bytes, parts_->hub->settings().message_limit_bytes / 4);
   std::size_t bytes = 0;
   while (!buffer.empty() && bytes < full_bytes && batch.events_size() < max_topic_batch_events)
     bytes += (*batch.add_events() = buffer.pop()).size();

@@ -46,7 +46,7 @@ void topic_subscription::deliver_waiting() {
     }
     if (!held_) held_ = parts_->hold_events();
     ++open_calls_;
-    deliver({*event, detail::deadline_after(parts_->hub->host->now(), settings_.deadline)});
+    deliver({*event, detail::deadline_after(parts_->hub->now(), settings_.deadline)});
   }
   if (open_calls_ == 0) held_.reset();
 }
@@ -68,7 +68,7 @@ void topic_subscription::deliver(const delivery& next) {
   const auto done = [this, parts = parts_, path = path_, scope = scope_,
                      next](const error& problem) {
     const std::optional<duration> pause = pause_after(problem, next.rejections);
-    if (pause && parts->hub->host->now() + *pause < next.deadline)
+    if (pause && parts->hub->now() + *pause < next.deadline)
       return scope->post(0, [this, next, delay = *pause] { deliver_later(next, delay); });
     count_outcome(*parts, path, problem);
     scope->post(0, [this] { end_call(); });

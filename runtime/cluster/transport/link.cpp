@@ -9,14 +9,7 @@ constexpr std::size_t max_bytes_at_actor = 128U << 10U;
 constexpr std::size_t bytes_of_any_frame = 64;
 constexpr std::size_t max_work_in_job = 16;  // Other threads of the pool may take the rest.
 
-void cut_error_texts(wire::Reply& reply, std::size_t max_bytes) {
-  wire::Reply& failed =
-      reply.batch().has_failure() ? *reply.mutable_batch()->mutable_failure() : reply;
-  if (failed.error_text().size() > max_bytes) failed.mutable_error_text()->resize(max_bytes);
-}
-
 void add_spare_message(wire::Frame& frame, std::string_view bytes) {
-  if (bytes.size() > max_recycled_bytes) return;
   if (link_stream::has_field(bytes, wire::Frame::kCallFieldNumber))
     frame.unsafe_arena_set_allocated_call(recycler<wire::Call>::take());
   if (link_stream::has_field(bytes, wire::Frame::kReplyFieldNumber))
@@ -27,7 +20,7 @@ void add_spare_message(wire::Frame& frame, std::string_view bytes) {
 
 const std::shared_ptr<const local_service>& link_work::offered_service(const std::string& name) {
   if (last_service_ && last_service_->offer.service() == name) return last_service_;
-  const auto desired = hub_.desired.get();
+  const auto desired = hub_.desired();
   const auto offered = routes().own_offers.find(name);
   const auto found = desired->services.find(name);
   const bool is_offered = offered != routes().own_offers.end() &&
@@ -60,7 +53,7 @@ void link_work::run() {
 link::link(connection_id id, bool is_outgoing, std::shared_ptr<link_home> home)
     : id_(id),
       home_(std::move(home)),
-      stream_(is_outgoing, home_->hub->settings.message_limit_bytes) {}
+      stream_(is_outgoing, home_->hub->settings().message_limit_bytes) {}
 
 void link::flush_soon(bool is_alone, std::size_t bytes) {
   if (is_alone && bytes <= frame_stream::piece_bytes) return flush();
@@ -69,76 +62,58 @@ void link::flush_soon(bool is_alone, std::size_t bytes) {
 
 std::string link::take_output(std::string spare) {
   is_flush_due_ = false;
+  served_sends_.write_outcomes();
   const std::lock_guard hold(lock_);
-  write_gathered();
+  write_sends();
+  publish_send_limit();
   return stream_.take_output(std::move(spare));
 }
 
-bool link::takes_batches() const {
-  const std::lock_guard hold(lock_);
-  return !is_closed_ && !stream_.is_full();
-}
-
-error link::add_batch(const outgoing_batch& batch, time_point now) {
-  const std::lock_guard hold(lock_);
-  const std::size_t max_bytes = stream_.small_frame_bytes();
-  bool has_room = bundle_.has_room(batch, max_bytes);
-  if (!has_room) {
-    write_gathered();
-    has_room = bundle_.has_room(batch, max_bytes);
-  }
-  bundle_.add(batch, now);
-  return has_room ? error() : write_bundle();
-}
-
-void link::add_outcome(std::uint64_t id, std::uint64_t tag, const wire::Reply* reply) {
+void link::add_send(const std::shared_ptr<const send_kind>& kind, const streamed_send& send,
+                    position place) {
   const std::lock_guard hold(lock_);
   if (is_closed_) return;
-  const std::size_t max_bytes = stream_.small_frame_bytes();
-  if (reply == nullptr) {
-    outcomes_.add_succeeded(id);
-    outcomes_.add_succeeded(tag);
-    outcome_bytes_ += 2 * sizeof id;
-  } else {
-    wire::BundleOutcomes::Other& other = *outcomes_.add_others();
-    other.set_id(id);
-    other.set_tag(tag);
-    cut_error_texts(*other.mutable_reply() = *reply, max_bytes / 2);
-    outcome_bytes_ += other.ByteSizeLong() + sizeof id;
+  if (!sends_.has_room(send)) write_sends();
+  if (sends_.empty()) {
+    sends_.frame().set_first(place.number);
+    sends_.frame().set_read_outcomes(place.read_outcomes);
   }
-  if (outcome_bytes_ >= max_bytes) write_gathered();
+  sends_.add(kind, send);
+  if (sends_.is_full()) write_sends();
 }
 
-void link::confirm(std::uint64_t batch) {
-  const std::lock_guard hold(lock_);
-  bundle_.confirm(batch);
+// `takes_send` has kept it within the limit, so it cannot fail.
+void link::write_gathered_sends() {
+  const time_point now = home_->hub->now();
+  wire::Sends& frame = sends_.frame();
+  frame.set_stream(own_stream_.id);
+  frame.set_monotonic_ns(now.time_since_epoch().count());
+  std::ignore = stream_.send(frame, now);
+  home_->sent_calls.fetch_add(1, std::memory_order_relaxed);
+  home_->further_sent.fetch_add(static_cast<std::uint64_t>(count_of(frame) - 1),
+                                std::memory_order_relaxed);
+  sends_.clear();
+  publish_send_limit();
 }
 
-error link::write_bundle() {
-  error problem =
-      stream_.send(bundle_.finish(stream_.small_frame_bytes()), home_->hub->host->now());
-  bundle_.clear();
-  return problem;
-}
-
-// Both are far below the limit, so neither can fail.
-void link::write_bundle_and_outcomes() {
-  if (!bundle_.empty()) std::ignore = write_bundle();
-  if (std::exchange(outcome_bytes_, 0) == 0) return;
-  std::ignore = stream_.send(outcomes_, home_->hub->host->now());
-  outcomes_.Clear();
+void link::publish_send_limit() {
+  const bool has_room = is_established_ && !is_closed_ && !stream_.is_full() &&
+                        stream_.max_bytes() > 2 * max_bytes_of_stream_frame;
+  send_limit_.store(has_room ? stream_.max_bytes() - max_overhead_of_send : 0,
+                    std::memory_order_relaxed);
 }
 
 void link::establish(const wire::Hello& hello, std::uint64_t seed) {
-  peer_ = hello.member().name();
+  own_stream_ = {seed, hello.member().name(), hello.member().node_id()};
   calls_.set_seed(seed);
   const std::lock_guard hold(lock_);
   stream_.establish(hello);
   is_established_ = true;
+  publish_send_limit();
 }
 
 bool link::receive(std::string_view bytes) {
-  link_work work(*home_->hub, home_->hub->host->now());
+  link_work work(*home_->hub, home_->hub->now());
   {
     const std::lock_guard hold(lock_);
     if (is_closed_ || has_ended_) return false;
@@ -158,12 +133,14 @@ bool link::read_frame(link_work& work) {
   wire::Frame frame;
   std::unique_lock hold(lock_);
   if (is_closed_) return false;
-  const result<std::optional<std::string_view>> next = stream_.next();
+  result<std::optional<link_stream::frame_bytes>> next = stream_.next();
   if (next && !*next) return false;
-  const std::string_view bytes = next ? next->value_or("") : "";
-  add_spare_message(frame, bytes);
-  if (bytes.size() > frame_stream::piece_bytes) hold.unlock();  // Senders need not wait for it.
-  const error problem = next ? link_stream::parse(bytes, frame) : next.error();
+  link_stream::frame_bytes bytes =
+      next ? (*std::move(next)).value_or({}) : link_stream::frame_bytes();
+  const std::size_t size = bytes.size();
+  if (size <= max_recycled_bytes) add_spare_message(frame, bytes.head);
+  if (size > max_recycled_bytes) hold.unlock();  // Senders need not wait for it.
+  const error problem = next ? link_stream::parse(std::move(bytes), frame) : next.error();
   if (!hold) hold.lock();
   if (problem) {
     has_ended_ = true;
@@ -171,15 +148,15 @@ bool link::read_frame(link_work& work) {
     return false;
   }
   stream_.accept(frame);
-  work.frame_bytes = bytes.size();
+  work.frame_bytes = size;
   if (bytes_at_actor_ == 0) {
     hold.unlock();
     if (dispatch(frame, work)) return true;
     hold.lock();
   }
   input_.frames.push_back(std::move(frame));
-  input_.bytes += bytes.size() + bytes_of_any_frame;
-  bytes_at_actor_ += bytes.size() + bytes_of_any_frame;
+  input_.bytes += size + bytes_of_any_frame;
+  bytes_at_actor_ += size + bytes_of_any_frame;
   return true;
 }
 
@@ -195,10 +172,9 @@ bool link::dispatch(wire::Frame& frame, link_work& work) {
   switch (frame.content_case()) {
     case wire::Frame::kCall: return server_.serve(frame, work);
     case wire::Frame::kReply: return calls_.receive(frame, work);
-    case wire::Frame::kBundle: return bundles_.serve(*frame.mutable_bundle(), work);
+    case wire::Frame::kSends: return served_sends_.serve(*frame.mutable_sends(), work);
     case wire::Frame::kOutcomes:
-      home_->sends.receive(*this, *frame.mutable_outcomes());
-      return true;
+      return home_->hub->order()->receive(own_stream_.id, frame.outcomes());
     case wire::Frame::kCancel: return server_.cancel(frame.cancel().id());
     default: return false;
   }
@@ -225,8 +201,10 @@ bool link::end_input(const actor_input& handled) {
 }
 
 void link::close() {
+  served_sends_.close();
   const std::lock_guard hold(lock_);
   is_closed_ = true;
+  publish_send_limit();
 }
 
 link_traffic link::traffic() const {

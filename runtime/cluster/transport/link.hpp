@@ -1,20 +1,21 @@
 #pragma once
 
-#include "actors/cluster/calls/send_bundle.hpp"
+#include "actors/cluster/calls/send_stream.hpp"
 #include "actors/cluster/transport/link_stream.hpp"
-#include "runtime/cluster/calls/bundle_server.hpp"
 #include "runtime/cluster/calls/link_calls.hpp"
 #include "runtime/cluster/calls/link_server.hpp"
+#include "runtime/cluster/calls/send_link.hpp"
+#include "runtime/cluster/calls/stream_server.hpp"
 
 namespace troupe::cluster {
 
 /// One connection to another node, with its buffers and its open calls. A subclass moves the bytes.
 ///
-/// Any thread encodes its frame straight into the buffer. One thread reads: it passes calls and replies to the pool, and all other
+/// Any thread encodes its frame straight into the buffer. One thread reads: it passes calls, sends and replies to the pool, and all other
 /// frames to the cluster's actor. Nothing overtakes those, so while the actor has one, it gets the frames behind it too.
 ///
 /// Thread-safe. It has a mutex because senders cannot wait for a message.
-class link : public interface, public std::enable_shared_from_this<link> {
+class link : public send_link, public std::enable_shared_from_this<link> {
  public:
   /// Why a connection is useless.
   struct ending {
@@ -31,37 +32,33 @@ class link : public interface, public std::enable_shared_from_this<link> {
   link(connection_id id, bool is_outgoing, std::shared_ptr<link_home> home);
 
   /// Returns `unavailable` once it is closed, and else what `link_stream::send` does. A flush must follow.
-  template <class Message>
-  [[nodiscard]] error send(const Message& message, time_point now) {
+  template <class Message, class... Payload>
+  [[nodiscard]] error send(const Message& message, time_point now, const Payload&... payload) {
     const std::lock_guard hold(lock_);
     if (is_closed_) return {errc::unavailable, "the link was closed"};
-    write_gathered();
-    error problem = stream_.send(message, now);
+    write_sends();
+    error problem = stream_.send(message, now, payload...);
     if (problem.code == errc::overloaded) is_full_ = true;
     return problem;
   }
-  // Batches and their outcomes are gathered until the next frame or flush, so nothing overtakes them.
-  /// False once it is closed, and while too much waits for the peer.
-  [[nodiscard]] bool takes_batches() const;
-  /// Returns `too_large` beyond the limit of either side. A flush must follow these two.
-  [[nodiscard]] error add_batch(const outgoing_batch& batch, time_point now);
-  /// Without `reply`, all sends of the batch have succeeded.
-  void add_outcome(std::uint64_t id, std::uint64_t tag, const wire::Reply* reply);
-  /// See `bundle_writer::confirm`.
-  void confirm(std::uint64_t batch);
+  // Sends are gathered until the next frame or flush, so nothing overtakes them.
+  [[nodiscard]] const stream_name& own_stream() const final { return own_stream_; }
+  [[nodiscard]] bool takes_send(std::size_t payload_bytes) const final {
+    return payload_bytes < send_limit_.load(std::memory_order_relaxed);
+  }
+  void add_send(const std::shared_ptr<const send_kind>& kind, const streamed_send& send,
+                position place) final;
 
   /// Writes what was sent.
   virtual void flush() = 0;
-  /// A small frame that `is_alone` is written at once. Others wait for the thread of the link, so that they share a system call.
-  void flush_soon(bool is_alone, std::size_t bytes);
+  void flush_soon(bool is_alone, std::size_t bytes) final;
   /// Whether it has rejected a frame, and has had no room since.
   [[nodiscard]] bool is_full() const noexcept { return is_full_.load(std::memory_order_relaxed); }
   [[nodiscard]] link_calls& calls() noexcept { return calls_; }
-  [[nodiscard]] bundle_server& bundles() noexcept { return bundles_; }
   [[nodiscard]] link_home& home() const noexcept { return *home_; }
   [[nodiscard]] connection_id id() const noexcept { return id_; }
   /// Once it is established.
-  [[nodiscard]] const std::string& peer() const noexcept { return peer_; }
+  [[nodiscard]] const std::string& peer() const noexcept { return own_stream_.member; }
 
   // These are for the actor.
   void establish(const wire::Hello& hello, std::uint64_t seed);
@@ -97,27 +94,26 @@ class link : public interface, public std::enable_shared_from_this<link> {
   /// Returns false if no complete frame is left.
   [[nodiscard]] bool read_frame(link_work& work);
   // These need the lock.
-  void write_gathered() {
-    if (!bundle_.empty() || outcome_bytes_ > 0) write_bundle_and_outcomes();
+  void write_sends() {
+    if (!sends_.empty()) write_gathered_sends();
   }
-  void write_bundle_and_outcomes();
-  [[nodiscard]] error write_bundle();
+  void write_gathered_sends();
+  void publish_send_limit();
 
   const connection_id id_;
   const std::shared_ptr<link_home> home_;
-  std::string peer_;
+  stream_name own_stream_;
   link_calls calls_{*this, *home_};
   link_server server_{*this, *home_};
-  bundle_server bundles_{*this, *home_};
+  stream_server served_sends_{*this, *home_};
   std::atomic<bool> is_established_ = false;
   std::atomic<bool> is_flush_due_ = false;
   std::atomic<bool> is_full_ = false;
+  std::atomic<std::size_t> send_limit_ = 0;
 
   mutable std::mutex lock_;
   link_stream stream_;
-  bundle_writer bundle_;
-  wire::BundleOutcomes outcomes_;
-  std::size_t outcome_bytes_ = 0;
+  sends_writer sends_;
   bool is_closed_ = false;
   bool has_ended_ = false;
   actor_input input_;

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "runtime/cluster/calls/link_sends.hpp"
-#include "runtime/cluster/calls/shared_ledger.hpp"
+#include "runtime/cluster/calls/pending_call.hpp"
+#include "runtime/cluster/calls/served_stream.hpp"
 #include "runtime/cluster/calls/shared_slots.hpp"
 #include "runtime/cluster/cluster_hub.hpp"
 
@@ -28,12 +28,12 @@ struct link_home {
 
   const caf::actor_addr actor;
   const std::shared_ptr<const cluster_hub> hub;
-  const std::shared_ptr<shared_slots> sent_slots = std::make_shared<shared_slots>(hub->settings);
-  const std::shared_ptr<shared_slots> served_slots = std::make_shared<shared_slots>(hub->settings);
-  const std::shared_ptr<shared_ledger> batches = std::make_shared<shared_ledger>(hub->settings);
-  link_sends sends{*this};
+  const std::shared_ptr<shared_slots> sent_slots = std::make_shared<shared_slots>(hub->settings());
+  const std::shared_ptr<shared_slots> served_slots =
+      std::make_shared<shared_slots>(hub->settings());
+  const std::shared_ptr<served_streams> streams = std::make_shared<served_streams>();
   std::atomic<time_point> next_due = time_point::max();  // No open call of a link ends earlier.
-  // Since the actor has last looked. A batch is one call, and the rest of its sends.
+  // Since the actor has last looked. A frame of sends or outcomes is one call, and the rest of its sends.
   std::atomic<std::uint64_t> sent_calls = 0;
   std::atomic<std::uint64_t> served_calls = 0;
   std::atomic<std::uint64_t> further_sent = 0;
@@ -50,7 +50,7 @@ class link_work {
 
   /// As of its first use.
   [[nodiscard]] const route_table& routes() {
-    return *(routes_ ? routes_ : routes_ = hub_.routes.get());
+    return *(routes_ ? routes_ : routes_ = hub_.routes());
   }
   /// Null unless this node runs and offers it.
   [[nodiscard]] const std::shared_ptr<const local_service>& offered_service(
@@ -67,7 +67,7 @@ class link_work {
   using reply_list = std::vector<std::pair<std::shared_ptr<pending_call>, recycled<wire::Reply>>>;
 
   const cluster_hub& hub_;
-  published<route_table>::version routes_;
+  std::shared_ptr<const route_table> routes_;
   std::shared_ptr<const local_service> last_service_;
   step_list steps_;
   reply_list replies_;

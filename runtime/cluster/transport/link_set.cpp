@@ -14,19 +14,37 @@ std::uint64_t take_count(std::atomic<std::uint64_t>& count) {
   return count.load(std::memory_order_relaxed) == 0 ? 0 : count.exchange(0);
 }
 
+class node_of_sends final : public sending_node {
+ public:
+  explicit node_of_sends(std::shared_ptr<const cluster_hub> hub) : hub_(std::move(hub)) {}
+
+  [[nodiscard]] time_point now() const override { return hub_->now(); }
+  void wake_actor() override {
+    hub_->post({[counted = hub_->count_post()](cluster_state&) {}});
+  }
+  void count_losses(const std::string& service, const error& reason, std::size_t count) override {
+    hub_->losses_of(service)->count(reason, count);
+  }
+  void begin_sending() override { hub_->open_calls()->add(); }
+  void end_sending() override { hub_->open_calls()->remove(); }
+
+ private:
+  std::shared_ptr<const cluster_hub> hub_;
+};
+
 }  // namespace
 
 // NOLINTNEXTLINE(bugprone-exception-escape): only if memory runs out
 link_set::~link_set() {
-  home_->hub->routes.set({});
+  home_->hub->publish_routes(std::make_shared<route_table>());
   for (const auto& [id, open] : links_) open->close();
   for (const auto& [id, open] : links_) std::ignore = open->calls().take_due(time_point::max());
-  home_->sends.close();
+  home_->hub->order()->detach();
 }
 
 void link_set::attach(cluster_state& state) {
   state_ = &state;
-  state.sends().follow(home_->sends);
+  home_->hub->order()->attach(std::make_shared<node_of_sends>(home_->hub));
 }
 
 std::shared_ptr<link> link_set::find(connection_id id) const {
@@ -45,7 +63,6 @@ void link_set::begin_run() {
   if (context.now < next_due()) return;
   home_->next_due = time_point::max();
   for (const auto& [id, open] : links_) adopt_due(*open, context.now + min_time_between_searches);
-  home_->sends.take_late(context.now + min_time_between_searches);
 }
 
 std::uint64_t link_set::hash_of_ways() const {
@@ -64,13 +81,16 @@ void link_set::end_run() {
   const std::uint64_t ways = hash_of_ways();
   const bool has_other_ways = std::exchange(published_ways_, ways) != ways;
   if (std::exchange(published_version_, version) != version || has_other_ways) {
-    home_->hub->routes.set(
-        {state_->members(), state_->directory(), [this](const std::string& member) {
-           const std::optional<connection_id> id = state_->links().link_to(member);
-           return id ? find(*id) : nullptr;
-         }});
+    home_->hub->publish_routes(std::make_shared<route_table>(
+        state_->members(), state_->directory(), [this](const std::string& member) {
+          const std::optional<connection_id> id = state_->links().link_to(member);
+          return id ? find(*id) : nullptr;
+        }));
   }
   adopt_from_suspects();
+  if (context.now < next_review_of_streams_) return;
+  next_review_of_streams_ = context.now + std::chrono::seconds(1);
+  home_->streams->review(context.now);
 }
 
 // They may get another attempt elsewhere.
@@ -82,6 +102,7 @@ void link_set::adopt_from_suspects() {
 }
 
 void link_set::adopt(link_calls::open_call open) {
+  if (open.payload) open.call->request.call.set_payload(*open.payload);
   state_->outgoing().adopt(open.call->take_for(home_->actor), open.attempt);
 }
 
@@ -92,11 +113,6 @@ void link_set::adopt(connection_id id, std::uint64_t call_id) {
 
 void link_set::adopt_due(link& source, time_point last_deadline) {
   for (link_calls::open_call& open : source.calls().take_due(last_deadline)) adopt(std::move(open));
-}
-
-void link_set::serve_bundle(link& source, const wire::SendBundle& bundle) {
-  if (is_valid(bundle)) return source.bundles().serve_by_actor(bundle, *state_);
-  end(source.id(), {rejection::malformed, "a bundle has batches of whole sends, and nothing else"});
 }
 
 // Each frame may end the connection, or change which keys are admitted.
@@ -112,9 +128,9 @@ void link_set::read(connection_id id) {
       end(id, *objection);
       break;
     }
-    if (frame.has_bundle() && !source->peer().empty()) {
-      serve_bundle(*source, frame.bundle());
-      continue;
+    if ((frame.has_sends() || frame.has_outcomes()) && !source->peer().empty()) {
+      end(id, {rejection::malformed, "it breaks the rules of the stream of sends"});
+      break;
     }
     if (frame.has_reply()) adopt(id, frame.reply().id());
     state_->links().received(id, std::move(frame));
@@ -160,7 +176,7 @@ void link_set::close(connection_id id) {
   ended->close();
   ended->shut_down();
   adopt_due(*ended, time_point::max());
-  home_->sends.take_lost(*ended);
+  state_->sends().settle(ended->own_stream());
   next_review_ = {};
 }
 

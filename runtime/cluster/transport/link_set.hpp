@@ -51,7 +51,6 @@ class link_set : public network {
   void end(connection_id id, const link::ending& reason);
 
  private:
-  void serve_bundle(link& source, const wire::SendBundle& bundle);
   void adopt(link_calls::open_call open);
   void adopt_due(link& source, time_point last_deadline);
   /// Changes with the members that a link can reach.
@@ -66,6 +65,7 @@ class link_set : public network {
   std::optional<std::uint64_t> published_version_;
   std::uint64_t published_ways_ = 0;
   time_point next_review_;  // of the ways
+  time_point next_review_of_streams_;
 };
 
 }  // namespace troupe::cluster

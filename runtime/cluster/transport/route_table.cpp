@@ -1,27 +1,36 @@
 #include "runtime/cluster/transport/route_table.hpp"
 
 #include "actors/cluster/calls/open_call.hpp"
+#include "runtime/cluster/transport/link.hpp"
 
 namespace troupe::cluster {
 namespace {
 
+// Each message to a singleton passes its lease, which the cluster's actor has.
+bool takes_stream(const wire::Offer& offer) {
+  return offer.takes_sends() && (offer.kind() == wire::Offer::STATELESS || can_be_watched(offer));
+}
+
 route route_to(const provider& target, const route_table::link_finder& link_to) {
   const member& node = *target.node;
-  const std::optional<batch_receiver> for_batches = batch_receiver_of(target);
-  return {.way = !node.is_self && node.is_reachable() ? link_to(node.name()) : nullptr,
+  const std::shared_ptr<link> way =
+      !node.is_self && node.is_reachable() ? link_to(node.name()) : nullptr;
+  return {.way = way,
           .member = node.name(),
           .name_hash = target.name_hash,
           .capacity = node.record.capacity(),
           .max_attempts = max_attempts_of(*target.offer, false, false),
           .max_attempts_of_items = max_attempts_of(*target.offer, false, true),
-          .takes_batches = for_batches.has_value() && target.offer->takes_bundles(),
-          .for_batches = for_batches.value_or(batch_receiver())};
+          .for_sends = {takes_stream(*target.offer) ? way : nullptr,
+                        repeats_lost_sends(*target.offer)}};
 }
 
 service_routes routes_to(const service_placement& placement, bool knows_owners,
                          const route_table::link_finder& link_to) {
-  service_routes out{.is_keyed = is_keyed(*placement.providers.front().offer),
-                     .is_stored = std::ranges::any_of(placement.providers, stores_keys)};
+  service_routes out{
+      .is_keyed = is_keyed(*placement.providers.front().offer),
+      .is_stored = std::ranges::any_of(placement.providers, stores_keys),
+      .is_stateless = placement.providers.front().offer->kind() == wire::Offer::STATELESS};
   if (out.is_stored) return out;
   for (const provider& candidate : placement.providers) {
     if (!candidate.offer->standby()) out.providers.push_back(route_to(candidate, link_to));
@@ -60,11 +69,17 @@ const route* service_routes::find(const wire::Call& call, const std::string& key
   return found != nullptr && found->way ? found : nullptr;
 }
 
-const route* route_table::find_for_batch(const wire::Call& call, const std::string& key) const {
+const send_routes::stream_route* route_table::find_stream(const wire::Call& call,
+                                                          const std::string& key) const {
   const service_routes* const all = find(call.service());
   const route* const found =
       all != nullptr && all->has_one_receiver(call) ? all->find(call, key) : nullptr;
-  return found != nullptr && found->takes_batches ? found : nullptr;
+  return found != nullptr && found->for_sends.way ? &found->for_sends : nullptr;
+}
+
+bool route_table::is_balanced(const std::string& service) const {
+  const service_routes* const all = find(service);
+  return all != nullptr && all->is_stateless && all->providers.size() > 1;
 }
 
 route_table::route_table(membership& members, service_directory& directory,

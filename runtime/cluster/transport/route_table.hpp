@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "actors/cluster/calls/outgoing_sends.hpp"
+#include "runtime/cluster/calls/send_link.hpp"
 
 namespace troupe::cluster {
 
@@ -19,8 +20,7 @@ struct route {
   std::uint32_t capacity = 0;
   std::size_t max_attempts = 1;
   std::size_t max_attempts_of_items = 1;
-  bool takes_batches = false;
-  batch_receiver for_batches = {};
+  send_routes::stream_route for_sends = {};  // Its way is null unless the member takes a stream.
 };
 
 struct service_routes {
@@ -28,6 +28,7 @@ struct service_routes {
   std::vector<route> owners = {};     // of keys
   bool is_keyed = false;
   bool is_stored = false;  // on any member
+  bool is_stateless = false;
 
   /// Whether only one actor or service can get this call, and a link could carry it.
   [[nodiscard]] bool has_one_receiver(const wire::Call& call) const {
@@ -38,7 +39,7 @@ struct service_routes {
 };
 
 /// Where services and keys live. The cluster's actor publishes a new one after each change, and any thread reads it.
-struct route_table {
+struct route_table final : send_routes {
   /// Returns null if the member has no link.
   using link_finder = std::function<std::shared_ptr<link>(const std::string& member)>;
 
@@ -50,8 +51,9 @@ struct route_table {
     const auto found = services.find(service);
     return found == services.end() ? nullptr : &found->second;
   }
-  /// Null unless a link leads to the only receiver of these sends, and that takes bundles.
-  [[nodiscard]] const route* find_for_batch(const wire::Call& call, const std::string& key) const;
+  [[nodiscard]] const stream_route* find_stream(const wire::Call& call,
+                                                const std::string& key) const override;
+  [[nodiscard]] bool is_balanced(const std::string& service) const override;
 
   std::string self;
   std::uint64_t node_id = 0;

@@ -21,8 +21,8 @@ bool would_block() { return errno == EAGAIN || errno == EINTR; }
 
 socket_link::socket_link(connection_id id, bool is_outgoing, std::shared_ptr<link_home> its_home)
     : link(id, is_outgoing, std::move(its_home)), is_outgoing_(is_outgoing) {
-  if (!home().hub->desired.get()->credentials.context)
-    handshake_.emplace(home().hub->secret, is_outgoing, random_secret_bytes());
+  if (!home().hub->desired()->credentials.context)
+    handshake_.emplace(home().hub->setup().secret, is_outgoing, random_secret_bytes());
 }
 
 socket_ends socket_link::ends() const {
@@ -165,7 +165,7 @@ bool socket_link::read(std::span<char> buffer) {
   if (is_shut_down_) return false;
   if (!ends_) ends_ = ends_of(descriptor_);
   if (unsent_.size() - unsent_offset_ >
-      max_buffered_messages * home().hub->settings.message_limit_bytes)
+      max_buffered_messages * home().hub->settings().message_limit_bytes)
     return receive(ending{rejection::limit, "it does not read what it asks for"});
   const std::string_view bytes(buffer.data(), static_cast<std::size_t>(count));
   if (!tls_) {

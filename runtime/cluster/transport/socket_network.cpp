@@ -54,7 +54,7 @@ socket_network::socket_network(caf::actor_system& system, caf::actor_addr actor,
 void socket_network::start_threads() {
   const std::size_t count = std::clamp<std::size_t>(system_.scheduler().num_workers() / 4, 1, 8);
   while (threads_.size() < count)
-    threads_.push_back(std::make_unique<link_thread>(system_, hub_.settings.busy_poll));
+    threads_.push_back(std::make_unique<link_thread>(system_, hub_.settings().busy_poll));
 }
 
 link_thread& socket_network::thread_for(connection_id id) {
@@ -66,7 +66,7 @@ error socket_network::attach_socket(connection_id id, int descriptor, bool is_cl
   constexpr int on = 1;
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   std::optional<tls_session> tls;
-  if (const auto desired = hub_.desired.get(); desired->credentials.context)
+  if (const auto desired = hub_.desired(); desired->credentials.context)
     tls.emplace(desired->credentials, is_client);
   return static_cast<socket_link&>(*find(id)).attach(descriptor, thread_for(id), std::move(tls));
 }
@@ -103,15 +103,15 @@ connection_id socket_network::connect(const std::string& address) {
   } else if (target->is_numeric()) {
     resolved(std::vector{*target});
   } else {
-    hub_.dns_threads.run<std::vector<endpoint>>(
-        link_table::handshake_intervals * hub_.settings.heartbeat_interval,
-        std::bind_front(resolve_in_family, *target, hub_.addresses.is_ipv6()), resolved);
+    hub_.threads().dns.run<std::vector<endpoint>>(
+        link_table::handshake_intervals * hub_.settings().heartbeat_interval,
+        std::bind_front(resolve_in_family, *target, hub_.setup().addresses.is_ipv6()), resolved);
   }
   return id;
 }
 
 error socket_network::connect_to(connection_id id, const endpoint& target) {
-  if (!hub_.desired.get()->credentials.context && !http::is_loopback_host(target.host)) {
+  if (!hub_.desired()->credentials.context && !http::is_loopback_host(target.host)) {
     return {errc::bad_config,
             "it is beyond loopback, and this node has no cluster.certificate_file"};
   }

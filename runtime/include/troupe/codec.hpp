@@ -2,11 +2,15 @@
 
 #include <troupe/service.hpp>
 
+#include <climits>
 #include <concepts>
+#include <cstdint>
 #include <cstring>
 #include <optional>
 #include <span>
+#include <stdexcept>
 #include <string>
+#include <string_view>
 #include <type_traits>
 #include <utility>
 
@@ -29,9 +33,15 @@ concept protobuf_convertible = requires(const T& value) {
   { T::from_proto(value.to_proto()) } -> std::convertible_to<T>;
 };
 
+namespace detail {
+template <class T>
+concept serializable_one_of = T::is_troupe_one_of && T::is_serializable;
+}  // namespace detail
+
 /// Other nodes can call a service if its request and its response are serializable.
 template <class T>
-concept serializable = protobuf_message<T> || protobuf_convertible<T> || std::same_as<T, success>;
+concept serializable = protobuf_message<T> || protobuf_convertible<T> || std::same_as<T, success> ||
+                       detail::serializable_one_of<T>;
 
 /// A service can have a cache if equal requests can be recognised: numbers, enumerations, strings and
 /// serializable types by their bytes, and others by a function `std::string cache_key(const T&)` in
@@ -47,28 +57,72 @@ concept cacheable =
 
 namespace detail {
 
+/// Protobuf's compiler has written it.
+template <class T>
+concept uses_arrays = requires(T message, std::uint8_t* bytes) {
+  message.ByteSizeLong();
+  message.SerializeWithCachedSizesToArray(bytes);
+  message.ParseFromArray(bytes, 0);
+};
+
+/// Writes the value behind what `out` has. Unless it is null, `append_size` gets the size first.
+template <serializable T>
+void append_bytes(const T& value, std::string& out,
+                  void (*append_size)(std::size_t, std::string&) = nullptr) {
+  if constexpr (uses_arrays<T>) {
+    const std::size_t size = value.ByteSizeLong();
+    if (size > INT_MAX) throw std::length_error("a Protobuf message has less than 2 GiB");
+    if (append_size != nullptr) append_size(size, out);
+    const std::size_t start = out.size();
+    out.resize_and_overwrite(start + size, [&](char* bytes, std::size_t /*size*/) {
+      value.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(bytes + start));
+      return start + size;
+    });
+  } else if constexpr (protobuf_convertible<T> && !protobuf_message<T>) {
+    append_bytes(value.to_proto(), out, append_size);
+  } else if constexpr (!std::same_as<T, success>) {
+    std::string bytes;
+    if constexpr (protobuf_message<T>) {
+      bytes = value.SerializeAsString();
+    } else {
+      value.append_to(append_size == nullptr ? out : bytes);
+    }
+    if (append_size != nullptr) append_size(bytes.size(), out);
+    out += bytes;
+  }
+}
+
 template <serializable T>
 [[nodiscard]] std::string serialize(const T& value) {
-  if constexpr (protobuf_message<T>) {
-    return value.SerializeAsString();
-  } else if constexpr (protobuf_convertible<T>) {
-    return value.to_proto().SerializeAsString();
+  std::string bytes;
+  append_bytes(value, bytes);
+  return bytes;
+}
+
+template <protobuf_message T>
+[[nodiscard]] bool parse_into(T& message, std::string_view bytes) {
+  if constexpr (uses_arrays<T>) {
+    return bytes.size() <= INT_MAX &&
+           message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
   } else {
-    return {};
+    return message.ParseFromString(std::string(bytes));
   }
 }
 
 /// Returns `nullopt` if the bytes are no such message.
 template <serializable T>
-[[nodiscard]] std::optional<T> deserialize(const std::string& bytes) {
+[[nodiscard]] std::optional<T> deserialize(std::string_view bytes) {
   if constexpr (protobuf_message<T>) {
     T message;
-    if (!message.ParseFromString(bytes)) return std::nullopt;
+    if (!parse_into(message, bytes)) return std::nullopt;
     return message;
   } else if constexpr (protobuf_convertible<T>) {
     const auto message = deserialize<decltype(std::declval<T>().to_proto())>(bytes);
     if (!message) return std::nullopt;
     return T::from_proto(*message);
+  } else if constexpr (serializable_one_of<T>) {
+    const std::shared_ptr<T> value = T::decode(bytes);
+    return value ? std::optional<T>(std::move(*value)) : std::nullopt;
   } else {
     return T{};
   }
@@ -92,10 +146,11 @@ template <cacheable T>
 /// The same for a type that is known only at run time.
 struct codec {
   const std::type_info* type = nullptr;
-  // The next three members are empty if the type is not serializable.
+  // The next four members are empty if the type is not serializable.
   std::string message_name = {};
   std::string (*encode)(const any_value&) = nullptr;
-  any_value (*decode)(const std::string&) = nullptr;     // returns null if the bytes are invalid
+  void (*append)(const void* value, std::string& out) = nullptr;
+  any_value (*decode)(std::string_view) = nullptr;       // returns null if the bytes are invalid
   std::string (*key_bytes)(const any_value&) = nullptr;  // null unless the type is `cacheable`
   bool is_copyable = true;
   bool (*has_message)(const std::string& name) = nullptr;     // of a serializable `one_of`
@@ -110,23 +165,28 @@ template <class T>
   } else if constexpr (protobuf_convertible<T>) {
     out.message_name = decltype(std::declval<T>().to_proto())().GetTypeName();
   } else if constexpr (serializable<T>) {
-    out.message_name = "google.protobuf.Empty";
+    out.message_name = serializable_one_of<T> ? "google.protobuf.Any" : "google.protobuf.Empty";
   }
   if constexpr (serializable<T>) {
     out.encode = [](const any_value& value) {
       return serialize(*static_cast<const T*>(value.get()));
     };
-    out.decode = [](const std::string& bytes) -> any_value {
+    out.append = [](const void* value, std::string& bytes) {
+      append_bytes(*static_cast<const T*>(value), bytes);
+    };
+    out.decode = [](std::string_view bytes) -> any_value {
       if constexpr (protobuf_message<T>) {
-        auto message = std::make_shared<T>();
-        return message->ParseFromString(bytes) ? std::move(message) : nullptr;
+        auto message = make_transient<T>();
+        return parse_into(*message, bytes) ? std::move(message) : nullptr;
+      } else if constexpr (serializable_one_of<T>) {
+        return T::decode(bytes);
       } else {
         auto value = deserialize<T>(bytes);
         return value ? to_any(*std::move(value)) : nullptr;
       }
     };
   }
-  if constexpr (serializable<T> && requires { T::is_troupe_one_of; }) {
+  if constexpr (serializable_one_of<T>) {
     out.has_message = &T::has_message;
     out.message_names = &T::names;
   }

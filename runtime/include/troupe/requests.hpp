@@ -7,6 +7,7 @@
 #include <array>
 #include <span>
 #include <string>
+#include <string_view>
 #include <variant>
 
 // Several typed messages for one actor. Programs include <troupe/actors.hpp>.
@@ -20,14 +21,14 @@ namespace detail {
 
 /// A message with the name of its type, in the encoding of `google.protobuf.Any`. So a release may add or reorder types.
 struct named_message {
-  std::string type = {};
-  std::string bytes = {};
+  std::string_view type = {};
+  std::string_view bytes = {};
 
-  // NOLINTBEGIN(readability-identifier-naming): see `protobuf_message`
-  [[nodiscard]] std::string SerializeAsString() const;
-  [[nodiscard]] bool ParseFromString(const std::string& encoded);
-  [[nodiscard]] static std::string GetTypeName() { return "google.protobuf.Any"; }
-  // NOLINTEND(readability-identifier-naming)
+  /// The result refers to the argument. It is `nullopt` unless that is such a message.
+  [[nodiscard]] static std::optional<named_message> parse(std::string_view encoded);
+  // The encoding is the prefix of the type, the size, and the bytes.
+  [[nodiscard]] static std::string prefix_of(std::string_view type);
+  static void append_size(std::size_t size, std::string& out);
 
   /// Throws std::invalid_argument unless exactly one of the names is `type`.
   [[nodiscard]] std::size_t index_among(std::span<const std::string> names) const;
@@ -48,6 +49,7 @@ template <class... Message>
 class one_of {
  public:
   static constexpr bool is_troupe_one_of = true;
+  static constexpr bool is_serializable = (serializable<Message> && ...);
   template <class T>
   static constexpr bool has = (std::is_same_v<T, Message> || ...);
 
@@ -56,16 +58,24 @@ class one_of {
   one_of(T&& message)
       : value(std::in_place_type<std::remove_cvref_t<T>>, std::forward<T>(message)) {}
 
-  [[nodiscard]] detail::named_message to_proto() const
-    requires(serializable<Message> && ...)
-  {
-    return {names()[value.index()],
-            std::visit([](const auto& message) { return detail::serialize(message); }, value)};
+  template <class T>
+  explicit one_of(std::in_place_type_t<T> type) : value(type) {}
+
+  /// These two are for <troupe/codec.hpp>. It travels as a `named_message`.
+  void append_to(std::string& out) const {
+    static const std::array prefixes{
+        detail::named_message::prefix_of(detail::codec_of<Message>().message_name)...};
+    out += prefixes[value.index()];
+    std::visit(
+        [&out](const auto& message) {
+          detail::append_bytes(message, out, &detail::named_message::append_size);
+        },
+        value);
   }
-  [[nodiscard]] static one_of from_proto(const detail::named_message& named)
-    requires(serializable<Message> && ...)
-  {
-    return std::array{&decode<Message>...}[named.index_among(names())](named);
+  [[nodiscard]] static std::shared_ptr<one_of> decode(std::string_view encoded) {
+    static constexpr std::array decoders{&decode_as<Message>...};
+    const std::optional<detail::named_message> named = detail::named_message::parse(encoded);
+    return named ? decoders[named->index_among(names())](*named) : nullptr;
   }
 
   /// Whether one of the types travels as the Protobuf message of this name.
@@ -83,10 +93,14 @@ class one_of {
 
  private:
   template <class T>
-  static one_of decode(const detail::named_message& named) {
-    std::optional<T> message = detail::deserialize<T>(named.bytes);
-    if (!message) throw std::invalid_argument("the message is no valid " + named.type);
-    return *std::move(message);
+  static std::shared_ptr<one_of> decode_as(const detail::named_message& named) {
+    if constexpr (protobuf_message<T>) {
+      auto decoded = detail::make_transient<one_of>(std::in_place_type<T>);
+      if (detail::parse_into(std::get<T>(decoded->value), named.bytes)) return decoded;
+    } else if (std::optional<T> message = detail::deserialize<T>(named.bytes)) {
+      return detail::make_transient<one_of>(*std::move(message));
+    }
+    throw std::invalid_argument(std::string("the message is no valid ").append(named.type));
   }
 };
 

@@ -4,6 +4,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <cstring>
 
 namespace troupe::detail {
 
@@ -13,13 +14,17 @@ namespace {
 constexpr char type_url_tag = 0x0A;
 constexpr char any_value_tag = 0x12;
 constexpr int tag_step = any_value_tag - type_url_tag;
+constexpr std::string_view type_url_start = "type.googleapis.com/";
 
-void append_any_field(std::string& out, char tag, std::string_view content) {
-  if (content.empty()) return;
+void begin_any_field(std::string& out, char tag, std::size_t size) {
+  if (size == 0) return;
   out += tag;
-  std::size_t size = content.size();
   for (; size >= 0x80; size >>= 7U) out += static_cast<char>(size | 0x80U);
   out += static_cast<char>(size);
+}
+
+void append_any_field(std::string& out, char tag, std::string_view content) {
+  begin_any_field(out, tag, content.size());
   out += content;
 }
 
@@ -38,30 +43,36 @@ std::optional<std::string_view> take_any_field(std::string_view& rest) {
 
 }  // namespace
 
-std::string named_message::SerializeAsString() const {
+std::string named_message::prefix_of(std::string_view type) {
   std::string out;
-  append_any_field(out, type_url_tag, concat({"type.googleapis.com/", type}));
-  append_any_field(out, any_value_tag, bytes);
+  append_any_field(out, type_url_tag, concat({type_url_start, type}));
   return out;
 }
 
-bool named_message::ParseFromString(const std::string& encoded) {
-  *this = {};
-  for (std::string_view rest = encoded; !rest.empty();) {
-    const char tag = rest.front();
-    const std::optional<std::string_view> content = take_any_field(rest);
-    if (!content || (tag != type_url_tag && tag != any_value_tag)) return false;
-    if (tag == type_url_tag) type = content->substr(content->rfind('/') + 1);
-    if (tag == any_value_tag) bytes = *content;
+void named_message::append_size(std::size_t size, std::string& out) {
+  begin_any_field(out, any_value_tag, size);
+}
+
+std::optional<named_message> named_message::parse(std::string_view encoded) {
+  named_message named;
+  while (!encoded.empty()) {
+    const char tag = encoded.front();
+    const std::optional<std::string_view> content = take_any_field(encoded);
+    if (!content || (tag != type_url_tag && tag != any_value_tag)) return std::nullopt;
+    (tag == type_url_tag ? named.type : named.bytes) = *content;
   }
-  return !type.empty();
+  if (const void* const slash =
+          named.type.empty() ? nullptr : ::memrchr(named.type.data(), '/', named.type.size()))
+    named.type = {static_cast<const char*>(slash) + 1, std::to_address(named.type.end())};
+  return named.type.empty() ? std::nullopt : std::optional(named);
 }
 
 std::size_t named_message::index_among(std::span<const std::string> names) const {
-  const auto count = std::ranges::count(names, type);
-  if (count == 1) return static_cast<std::size_t>(std::ranges::find(names, type) - names.begin());
+  const auto found = std::ranges::find(names, type);
+  if (found != names.end() && std::find(std::next(found), names.end(), type) == names.end())
+    return static_cast<std::size_t>(found - names.begin());
   throw std::invalid_argument(
-      count == 0
+      found == names.end()
           ? concat({"the actor has no message of the type ", type.substr(0, 200),
                     ": it is of another class or release"})
           : concat({"two types of the actor travel as ", type, "; give each its own message"}));

@@ -253,6 +253,14 @@ inline in_place_run::outcome in_place_run::check_in_cluster() {
   return outcome::failed;
 }
 
+in_place_run::outcome in_place_run::check_response(const remote_request& remote,
+                                                   const any_value& returned) {
+  error problem = remote.take_response(returned);
+  if (!problem) return outcome::succeeded;
+  failure = std::move(problem);
+  return fail();
+}
+
 inline bool in_place_run::end_borrow(entity_cell& cell) const {
   if (!cell.extras || cell.extras->borrower != message_) return false;
   cell.extras->borrower = nullptr;
@@ -267,10 +275,11 @@ void in_place_run::release_key(const key_session& session) {
   if (!end_borrow(*cell_)) return cell_->lock.unlock();
   at_release_ = {.bytes = cell_->extras->bytes, .timers = cell_->extras->timers};
   keys_.turns().leave(*cell_);
-  if (!message_->is_call()) return;
-  if (const auto* const remote =
-          envelope_of<remote_request>(static_cast<const key_request*>(message_)->request))
-    remote->on_release();
+  const remote_request* const remote =
+      message_->is_call()
+          ? envelope_of<remote_request>(static_cast<const key_request*>(message_)->request)
+          : streamed_send_in(*message_);
+  if (remote != nullptr) remote->on_release();
 }
 
 // After a failure the key keeps its bytes and timers. The effects of a success leave before the next handler begins.

@@ -56,6 +56,8 @@ class in_place_run final : private handler_turn {
   [[nodiscard]] outcome run_borrowed(entity_cell& cell, key_message& message,
                                      const request_times& times, time_point now,
                                      any_value* returned);
+  /// May follow a success of that.
+  [[nodiscard]] outcome check_response(const remote_request& remote, const any_value& returned);
   /// Returns whether the entity is still running. A success that has lost it becomes a failure.
   [[nodiscard]] bool give_back(outcome& reached);
   [[nodiscard]] bool has_released_key() const noexcept {

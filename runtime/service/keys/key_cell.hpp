@@ -135,7 +135,8 @@ class entity_cell final : public hosted_client, public std::enable_shared_from_t
   bool is_cleared : 1 = false;  // while it was running; that thread drops its state
   bool is_paused : 1 = false;   // see `key_supervisor`
   bool is_closed : 1 = false;   // It was spawned, and takes no more messages.
-  bool awaits_timer = false;    // Its mailbox has the message for one, or will get it.
+  bool may_have_streamed : 1 = false;  // sends of streams that wait in its mailbox
+  bool awaits_timer = false;           // Its mailbox has the message for one, or will get it.
   detail::mailbox mailbox;
   std::shared_ptr<service_client>
       self;  // while it exists or is listed; it does not change while the key is running

@@ -49,6 +49,7 @@ bool run_if_idle(local_keys& keys, const std::string& key, const key_command& co
     if (!cell->is_busy() || keys.setup().cluster->is_own(key)) return;
     if (cell->more().deadline_of_move == time_point())
       cell->extras->deadline_of_move = time_point::max();
+    keys.turns().return_streamed(*cell, true, effects);
     returned = waiting_remote_calls(*cell);
   });
   if (returned.empty()) return is_idle;

@@ -35,7 +35,7 @@ struct key_effects {
   struct rare_effects : transient {
     std::shared_ptr<entity_cell> cell;  // of the rejections and the orphans
     std::vector<rejection> rejections;
-    std::vector<owned_message> commands;             // that have run
+    std::vector<owned_message> commands;             // that have run; also returned sends
     std::vector<std::unique_ptr<key_extras>> ended;  // Their timers have messages of the program.
     watch_changes watches;
     std::shared_ptr<entity_cell> parked;                // It may take its next step.

@@ -122,6 +122,12 @@ void report_release(const any_value& content) {
   if (const auto* const remote = envelope_of<remote_request>(content)) remote->on_release();
 }
 
+// The node of its sender counts the failure of a send from a stream.
+void end_send(const entity_cell& cell, const remote_request* streamed, const error& problem) {
+  const bool is_reported = streamed != nullptr && streamed->report_end(problem);
+  if (problem && !is_reported) cell.losses()->count(problem);
+}
+
 // Each request of a chain keeps the one that awaits it, so their destructors must not nest.
 [[gnu::noinline]] void end_chain(std::shared_ptr<const keyed_request>&& waiter) noexcept {
   static constinit thread_local std::shared_ptr<const keyed_request>* next = nullptr;
@@ -311,7 +317,7 @@ inline std::shared_ptr<key_request> key_requests::release(key_request& request) 
   if (message->kind == message_kind::command || message->kind == message_kind::start) return;
   if (message->is_send()) {
     note_rejection(cell, nullptr, origin_of_send(message->kind), reason);
-    return cell.losses()->count(reason);
+    return end_send(cell, streamed_send_in(*message), reason);
   }
   key_request& call = call_of(*message.release());
   note_rejection(cell, &call, call.origin, reason);
@@ -352,7 +358,7 @@ void key_requests::review(quick_call& quick, const std::shared_ptr<const keyed_r
   if (call) check_accepted(*call, waiter);
 }
 
-// The handler refers to the content of a send, so that stays in its message.
+// The handler refers to the content of a send, so that stays where it is.
 std::shared_ptr<key_request> key_requests::record_of_running(entity_cell& cell,
                                                              key_message& message,
                                                              time_point start) {
@@ -361,6 +367,7 @@ std::shared_ptr<key_request> key_requests::record_of_running(entity_cell& cell,
     keys_.ring_by(call->deadline);
     return call;
   }
+  if (message.operations == &shared_content) return record_of(cell, owned_message(&message), start);
   const auto free_message = [&message](const void* /*content*/) { message_deleter()(&message); };
   return record_of_send(cell, message, {content_of(message), free_message}, start);
 }
@@ -739,6 +746,7 @@ void key_requests::store_state(key_request& request, key_state* changed, time_po
   if (cell.is_spawned) effects.ended_turn = std::move(cell.life->suspended);
   cell.used = now;
   cell.turn_time.record(now - request.start);
+  if (key_turns::is_slow_for_streams(cell)) keys_.turns().return_streamed(cell, true, effects);
   if (changed != nullptr) {
     keys_.lifecycle().store(cell, *changed, request.failure ? *request.failure : key_end(),
                             effects);
@@ -773,9 +781,12 @@ void key_requests::respond(key_request& request, any_result&& response) {
   if (request.is_start) return;
   if (!response) {
     note_outcome(*request.cell, &request, response.error());
-    if (!request.is_call()) return request.cell->losses()->count(response.error());
   } else if (request.awaiting) {
     --request.awaiting->open_key_calls;
+  }
+  if (!request.is_call()) {
+    return end_send(*request.cell, envelope_of<remote_request>(request.request),
+                    response ? error() : response.error());
   }
   if (request.is_awaited) return resume(std::shared_ptr(request.self), std::move(response));
   invoke_callback(request.done, std::move(response), keys_.log);

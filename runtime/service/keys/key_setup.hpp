@@ -48,6 +48,14 @@ class remote_request : public interface {
   /// For a key with `save`. After an error, the request changes nothing.
   [[nodiscard]] virtual error take_response(const any_value& /*response*/) const { return {}; }
 
+  // For a send of a stream, which is a `send` in the mailbox. If it ends without a call of these, it has succeeded.
+  /// Whether an earlier send of its stream to this key was returned. It is called under the lock of the key, like the next.
+  [[nodiscard]] virtual bool follows_returned() const { return false; }
+  /// It will not run, and its sender is to get it back.
+  virtual void note_return() const {}
+  /// Returns false if its sender does not learn of this end, and so cannot count a failure.
+  [[nodiscard]] virtual bool report_end(const error& /*problem*/) const { return false; }
+
   // For a stored key, which takes only the requests of its present committer.
   [[nodiscard]] virtual const key_committer* committer() const { return nullptr; }
   [[nodiscard]] virtual bool needs_state() const { return false; }

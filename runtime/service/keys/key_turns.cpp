@@ -109,6 +109,17 @@ bool key_turns::try_accept_send(entity_cell& cell, key_message& message, bool se
   return keys.turns().accept_send_and_unlock(cell, message, sender_waits);
 }
 
+// Its sender can wait for room.
+bool key_turns::accept_streamed(entity_cell& cell, owned_message& message,
+                                const remote_request& envelope) {
+  cell.lock.lock_quietly();
+  cell.may_have_streamed = true;
+  if (envelope.follows_returned() || is_slow_for_streams(cell)) return unlock_unchanged(cell);
+  if (accept_send_and_unlock(cell, *message, true)) return message.release() != nullptr;
+  error problem;
+  return accept(cell, message, true, problem) == delivery::accepted;
+}
+
 // A run that is in a mailbox has closed the residence, and has been counted as a blocked message.
 bool key_turns::try_extend(entity_cell& cell, send_run& run) {
   const std::size_t thread = keys_.thread();
@@ -265,6 +276,9 @@ bool passes_gate(entity_cell& cell, key_message& message) {
                                              bool sender_waits, error& problem) {
   cell_lock hold(cell.lock);
   if (keys_.setup().cluster && !passes_gate(cell, *message)) return delivery::left_to_cluster;
+  if (const remote_request* const streamed = streamed_send_in(*message);
+      streamed != nullptr && streamed->follows_returned())
+    return delivery::left_to_cluster;
   key_effects effects;
   key_lifecycle& lifecycle = keys_.lifecycle();
   const bool is_idle = !cell.is_busy();
@@ -517,6 +531,10 @@ error key_turns::check_turn(const entity_cell& cell, key_message& first, time_po
     if (first->kind == message_kind::timer) return take_timer(cell);
     first = &make_first_usual(cell, effects);
     error problem = check_turn(cell, *first, now);
+    if (problem && streamed_send_in(*first) != nullptr) {
+      return_streamed(cell, false, effects);
+      break;
+    }
     owned_message taken = remove(cell, *first);
     if (!problem) {
       lifecycle.begin(cell);
@@ -637,9 +655,22 @@ void key_turns::push_timer(entity_cell& cell) {
   }
 }
 
+[[gnu::noinline]] void key_turns::return_streamed(entity_cell& cell, bool only_waiting,
+                                                  key_effects& effects) {
+  cell.may_have_streamed = false;
+  for (key_message* next = cell.mailbox.first(); next != nullptr;) {
+    key_message& message = *std::exchange(next, next->next);
+    const remote_request* const streamed = streamed_send_in(message);
+    if (streamed == nullptr || (only_waiting && !message.is_waiting)) continue;
+    streamed->note_return();
+    effects.more().commands.push_back(remove(cell, message));
+  }
+}
+
 // A timer that is due ends like those that are not, and so does a notice.
 [[gnu::noinline]] void key_turns::reject_all(entity_cell& cell, const error& reason,
                                              key_effects& effects) {
+  return_streamed(cell, false, effects);
   while (cell.mailbox.first() != nullptr) {
     key_message* const first = &make_first_usual(cell, effects);
     const bool is_own = first->kind == message_kind::timer || first->kind == message_kind::notice;

@@ -8,6 +8,7 @@
 
 namespace troupe::detail {
 
+class remote_request;
 class send_run;
 
 using cell_lock = std::unique_lock<cell_mutex>;
@@ -33,7 +34,10 @@ class key_turns {
   /// The same for a send, and quickest if a hot loop sends to an idle entity.
   [[nodiscard]] static bool try_accept_send(entity_cell& cell, key_message& message,
                                             bool sender_waits);
-  /// Likewise for the next content of a run.
+  /// For a send of a stream from another node. After false, it must be returned.
+  [[nodiscard]] bool accept_streamed(entity_cell& cell, owned_message& message,
+                                     const remote_request& envelope);
+  /// Like `try_accept_send`, for the next content of a run.
   [[nodiscard]] bool try_extend(entity_cell& cell, send_run& run);
   /// Adds a command beyond all bounds, behind the first message and earlier commands.
   void push(entity_cell& cell, owned_message message, key_effects& effects);
@@ -73,6 +77,13 @@ class key_turns {
   void advance(entity_cell& cell, key_effects& effects);
   /// Needs the lock. A stop waits for a handler that has outlived its request only if messages wait behind it.
   void count_blocked_mailbox(entity_cell& cell) const;
+  /// Returns the sends of streams to their senders. Each stream keeps its order, since none of its later sends stays.
+  void return_streamed(entity_cell& cell, bool only_waiting, key_effects& effects);
+  /// Whether it should do so, lest other messages wait long behind them. They then come one at a time.
+  [[nodiscard]] static bool is_slow_for_streams(const entity_cell& cell) noexcept {
+    constexpr duration max_wait = std::chrono::milliseconds(100);
+    return cell.may_have_streamed && cell.turn_time.mean() * cell.mailbox.waiting() > max_wait;
+  }
   void reject_all(entity_cell& cell, const error& reason, key_effects& effects);
   /// The key ends. Its messages are rejected, and whoever has it loses it.
   void clear(entity_cell& cell, const error& reason, key_effects& effects);

@@ -552,8 +552,19 @@ void lane::leave_key(entity_cell& cell, key_timers& timers) {
   if (!has_quick_sends_ && keys_.setup().options.idle_time > duration{0}) read_clock();
   cell.lock.lock();
   cell.used = loop_.now();
-  if (has_run_time_) cell.turn_time.record(run_time_);
+  if (!has_run_time_) return key_fate::kept;
+  cell.turn_time.record(run_time_);
+  if (key_turns::is_slow_for_streams(cell)) [[unlikely]]
+    return_streamed(cell);
   return key_fate::kept;
+}
+
+[[gnu::cold, gnu::noinline]] void lane::return_streamed(entity_cell& cell) const {
+  key_effects effects;
+  keys_.turns().return_streamed(cell, true, effects);
+  cell.lock.unlock();
+  keys_.turns().notify(effects);
+  cell.lock.lock();
 }
 
 // It releases the lock. Without a message, the entity is no longer running.
@@ -749,11 +760,8 @@ inline void lane::run_call(entity_cell& cell, key_request& call, time_point star
   keys_.requests().succeed(call, std::move(response), start, routes());
 }
 
-// The response to a call from another node must be encoded before its change counts.
 inline bool lane::try_borrow_for(entity_cell& cell, const key_request& call, time_point start) {
-  if (!samples_ || has_idempotency_key(call) || call.deadline > start + send_time_ ||
-      (!is_remote_send(call) && envelope_of<remote_request>(call.request) != nullptr))
-    return false;
+  if (!samples_ || has_idempotency_key(call) || call.deadline > start + send_time_) return false;
   cell_lock hold(cell.lock);
   return !cell.is_cleared && in_place_.may_borrow(cell) && hold.release() != nullptr;
 }
@@ -774,6 +782,10 @@ inline bool lane::try_borrow_for(entity_cell& cell, const key_request& call, tim
   }
   const time_point now = measure(start);
   const bool has_won = key_requests::claim(call);
+  // The response to a call from another node must be encoded before its change counts.
+  const auto* const remote = envelope_of<remote_request>(call.request);
+  if (remote != nullptr && has_won && reached == outcome::succeeded)
+    reached = in_place_.check_response(*remote, response);
   const bool is_owner = keys_.gate().is_open_at(now) || in_place_.has_released_key() ||
                         call.origin.source == call_origin::kind::send;
   const bool is_late = now > call.deadline;

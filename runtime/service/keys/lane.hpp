@@ -111,6 +111,7 @@ class alignas(2 * cache_line_bytes) lane {
                                       time_point start, bool is_timed);
   void end_quick_call(entity_cell& cell, quick_call& call, any_value&& response, time_point start);
   [[nodiscard]] key_fate run_next_message(entity_cell& cell);
+  void return_streamed(entity_cell& cell) const;
   [[nodiscard]] owned_message take_message(entity_cell& cell);
 
   [[nodiscard]] key_fate end_quick_send(entity_cell& cell, ended_send send);

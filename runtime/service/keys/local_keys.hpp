@@ -195,7 +195,14 @@ class local_keys final : public client_home,
       decltype(lanes_)(deps_.loops->width());  // see `lane_at`
 };
 
-/// A send of another node is a call only for its outcome. The calls of its handler have its source too.
+/// Null unless it is a send of a stream from another node.
+[[nodiscard]] inline const remote_request* streamed_send_in(const key_message& message) {
+  if (message.kind != message_kind::send || message.operations != &shared_content) return nullptr;
+  return envelope_of<remote_request>(
+      *static_cast<const any_value*>(static_cast<const void*>(&message + 1)));
+}
+
+/// A send of a batch from another node is a call only for its outcome. The calls of its handler have its source too.
 [[nodiscard]] inline bool is_remote_send(const key_request& call) {
   return call.origin.source == call_origin::kind::send && !call.origin.is_nested &&
          envelope_of<remote_request>(call.request) != nullptr;

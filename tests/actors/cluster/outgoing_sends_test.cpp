@@ -15,7 +15,7 @@ class numbered_sends final : public send_group {
       send.payload.assign(bytes, 'x');
     }
   }
-  [[nodiscard]] send_queue& close() override { return sends_; }
+  [[nodiscard]] send_queue& sends() override { return sends_; }
   void end(std::size_t count, const error& problem) override {
     if (count > 0) outcomes[problem.code] += count;
     ++ends;

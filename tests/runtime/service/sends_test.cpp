@@ -169,15 +169,18 @@ TEST_F(a_send, needs_the_right_class_for_the_own_handle) {
 }
 
 TEST(a_named_message, has_the_encoding_of_any_and_is_invalid_when_cut) {
-  const detail::named_message sent{"a.B", std::string(300, 'x')};
-  const std::string bytes = sent.SerializeAsString();
-  EXPECT_EQ(bytes, "\x0a\x17type.googleapis.com/a.B\x12\xac\x02" + sent.bytes);
-  detail::named_message parsed;
-  ASSERT_TRUE(parsed.ParseFromString(bytes));
-  EXPECT_EQ(std::tie(parsed.type, parsed.bytes), std::tie(sent.type, sent.bytes));
+  using detail::named_message;
+  const std::string content(300, 'x');
+  std::string bytes = named_message::prefix_of("a.B");
+  named_message::append_size(content.size(), bytes);
+  bytes += content;
+  EXPECT_EQ(bytes, "\x0a\x17type.googleapis.com/a.B\x12\xac\x02" + content);
+  const named_message parsed = named_message::parse(bytes).value();
+  EXPECT_EQ(parsed.type, "a.B");
+  EXPECT_EQ(parsed.bytes, content);
   constexpr std::size_t end_of_type = 25;
   for (std::size_t size = 0; size < bytes.size(); ++size)
-    EXPECT_EQ(parsed.ParseFromString(bytes.substr(0, size)), size == end_of_type) << size;
+    EXPECT_EQ(named_message::parse(bytes.substr(0, size)).has_value(), size == end_of_type) << size;
 }
 
 }  // namespace
