@@ -106,6 +106,12 @@ void cluster_hub::offer(local_service service) {
   if (const auto names = service.codecs.request.message_names;
       names != nullptr && service.offer.kind() != wire::Offer::SPAWNED)
     service.offer.mutable_messages()->Assign(names().begin(), names().end());
+  arrivals_.update([&](auto& all) {
+    std::erase_if(all, [](const auto& named) { return named.second.expired(); });
+    std::weak_ptr<ordered_jobs>& shared = all[service.offer.service()];
+    if (auto former = shared.lock()) service.arrivals = std::move(former);
+    shared = service.arrivals;
+  });
   const auto added = std::make_shared<const local_service>(std::move(service));
   change_desired([&](desired_state& next) { next.services[added->offer.service()] = added; });
 }
@@ -136,16 +142,18 @@ bool cluster_hub::start_on_link(const std::shared_ptr<pending_call>& pending) co
 }
 
 void cluster_hub::call(recycled<call_request> owned) const {
-  call_request& request = *owned;
-  // This bounds the actor's mailbox.
-  const bool has_reserve =
-      call_slots::slot_of(request.call).is_awaited || request.call.priority() == wire::Call::URGENT;
-  const std::uint64_t factor = has_reserve ? 1 + call_slots::awaited_calls_per_slot : 1;
-  if (open_calls_->value() >= factor * settings_.max_calls + (order_->sends() > 0 ? 1 : 0))
-    return request.done(rejected(call_slots::full_error()));
   auto pending = std::make_shared<pending_call>(std::move(owned), open_calls_);
   const auto permit = host_->enter_nested();
   if (!permit || start_on_link(pending)) return;
+  // This bounds the actor's mailbox. A link has taken a slot instead.
+  call_request& request = pending->request;
+  const bool has_reserve =
+      call_slots::slot_of(request.call).is_awaited || request.call.priority() == wire::Call::URGENT;
+  const std::uint64_t factor = has_reserve ? 1 + call_slots::awaited_calls_per_slot : 1;
+  if (open_calls_->value() > factor * settings_.max_calls + (order_->sends() > 0 ? 1 : 0)) {
+    request.order_mark.reset();
+    return pending->complete(rejected(call_slots::full_error()));
+  }
   if (const caf::actor receiver = actor_.get()) {
     caf::anon_send(receiver, cluster_task{[pending = std::move(pending), counted = count_post(),
                                            address = receiver.address()](cluster_state& state) {

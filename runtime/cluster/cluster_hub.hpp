@@ -230,6 +230,8 @@ class cluster_hub : public std::enable_shared_from_this<cluster_hub> {
       std::make_shared<detail::open_request_count>();
   // for services that this node does not run
   mutable published<std::map<std::string, std::shared_ptr<detail::lost_messages>>> losses_;
+  // Messages to a service that was removed and added again keep their order.
+  published<std::map<std::string, std::weak_ptr<ordered_jobs>>> arrivals_;
   std::array<std::atomic<bool>, 2> store_uses_ = {};
 };
 

@@ -50,16 +50,27 @@ struct ladder {
     if (request.value() == "slow") co_await context.sleep(50s);
     co_return success{};
   }
-  number operator()(const query& /*request*/) const { return save(); }
+  number operator()(const query& request) const {
+    if (request.value()) seen.push_back(count);
+    return save();
+  }
   [[nodiscard]] number save() const { return number_of(count); }
   void restore(const number& saved) { count = saved.value(); }
 
+  static inline std::vector<int> seen;  // by the queries with a value
   int count = 0;
 };
+
+query noted_query() {
+  query message;
+  message.set_value(true);
+  return message;
+}
 
 class many_sends : public testing::Test {
  protected:
   void SetUp() override {
+    ladder::seen.clear();
     cluster_.handle("n1").wait_until([](const cluster_view& /*view*/) { return false; }, 1s);
   }
   actor_ref<ladder> key(const std::string& service, const std::string& name) {
@@ -169,6 +180,33 @@ TEST_F(many_sends, are_lost_with_their_receiver_only_within_its_credit) {
   expect_counts(10);
 }
 
+TEST_F(many_sends, do_not_run_on_a_node_that_wakes_after_it_was_declared_down) {
+  const std::string name = new_key_of("n2");
+  world_.inject("pause", "target: 'n2/*', from: 2s, lasts: 10s");
+  world_.at(1s, [&] { key("memory", name).send(number_of(1)); });
+  world_.at(2001ms, [&] { key("memory", name).send(noted_query()); });
+  EXPECT_EQ(play(20s), 1);
+  EXPECT_EQ(ladder::seen, std::vector<int>());
+}
+
+TEST_F(many_sends, that_only_read_a_stored_entity_run_once_although_their_reply_is_lost) {
+  world_.inject("latency", "target: '*/link/*', delay: 5ms, jitter: 0s");
+  world_.inject("loss", "target: '*/link/*', share: 100%, from: 2s, lasts: 3500ms");
+  for (int index = 0; index < 10; ++index) {
+    const std::string name = new_key_of("n2", "stored");
+    world_.at(1s, [this, name] { key("stored", name).send(number_of(1)); });
+    world_.at(2s - (index * 4ms), [this, name] {
+      key("stored", name).send(number_of(2));
+      key("stored", name).send(noted_query());
+      key("stored", name).send(number_of(3));
+    });
+    count_at(25s, "stored", name);
+  }
+  EXPECT_EQ(play(30s), 0);
+  EXPECT_EQ(ladder::seen, std::vector(10, 2));
+  expect_counts(3);
+}
+
 TEST_F(many_sends, and_calls_share_the_commits_of_a_stored_entity_on_a_quick_disk) {
   int requests = 0;
   for (const char* node : {"n1", "n2", "n3"}) {
@@ -222,6 +260,8 @@ INSTANTIATE_TEST_SUITE_P(
     testing::Values(
         fault_case{"broken_link", "loss",
                    "target: 'n1/link/to-n2', share: 100%, from: 2s, lasts: 1m", true},
+        fault_case{"ended_links", "loss",
+                   "target: '*/link/*', share: 100%, from: 2s, lasts: 3500ms", true},
         fault_case{"stop", "node_crash", "how: stop, target: 'n2/*', from: 2s, down: 2s", true},
         fault_case{"pause", "pause", "target: 'n2/*', from: 2s, lasts: 2s", true},
         fault_case{"kill", "node_crash", "target: 'n2/*', from: 2006ms, down: 1s", false},

@@ -36,6 +36,17 @@ bool has_only_read(const key_record& before, const key_state& after,
          std::ranges::equal(after.timers, before.timers, is_same_timer);
 }
 
+// A lost batch comes again as a whole. The next write carries the record, so a send that has changed nothing does not run again
+// behind a later one.
+void record_unwritten_send(key_claim& claim, const stored_request& request,
+                           const wire::Reply& reply, const cluster_context& context) {
+  const wire::Identity& identity = request.identity.sent;
+  if (request.arrived.call.one_way() && identity.sequence() != 0 && identity.outbox().empty() &&
+      identity.idempotency_key().empty())
+    claim.requests.record(request.identity, reply, context.wall_clock_ms(), false,
+                          claim.changes.rows);
+}
+
 // A key that stays as it began needs no state, unless it has timers or watches.
 void take_state(key_claim& claim, key_record& record, key_state& state, bool is_read) {
   record.worker.swap(state.worker);
@@ -151,6 +162,8 @@ void key_commits::end_without_key(const key_ptr& key, const request_ptr& request
   if (is_lost) keys_.drop(key);
   if (reply.not_run() || request->kind == turn_kind::timer)
     return stored_keys::answer(*key, request, std::move(reply));
+  if (was_released && !is_lost)
+    record_unwritten_send(*key->claim, *request, reply, keys_.parts().context);
   if (was_released &&
       (!keys_.limits().pipelined_commits || key->claim->version == key->claim->committed_version))
     return stored_keys::answer(*key, request, std::move(reply));
@@ -225,7 +238,10 @@ void key_commits::accept(const key_ptr& key, const request_ptr& request, wire::R
   if (!event_name.empty())
     context.log.warn(event_name, {{"service", keys_.service()}, {"reason", problem.text}});
   if (state.output) key->next.outputs.push_back(std::move(state.output));
-  if (is_read) return add(*key, need::fence, request, std::move(reply));
+  if (is_read) {
+    record_unwritten_send(claim, *request, reply, context);
+    return add(*key, need::fence, request, std::move(reply));
+  }
   const bool must_write =
       has_caller(*request, problem, context.now) ? !reply.not_run() : claim.outbox.has_changes();
   if (!has_state && !must_write) return stored_keys::answer(*key, request, std::move(reply));

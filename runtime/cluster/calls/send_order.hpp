@@ -170,6 +170,7 @@ class send_order : public std::enable_shared_from_this<send_order> {
     std::uint64_t read_outcomes = 0;
     number_window<position> open = {};
     duration silence{0};
+    bool is_broken = false;  // by a false confirmation
   };
 
   [[nodiscard]] bool has_receiver(std::uint64_t hash) const;
@@ -202,6 +203,8 @@ class send_order : public std::enable_shared_from_this<send_order> {
   void end_streamed(stream& way, std::uint64_t number, const error& problem, step& current);
   /// The send waits again.
   void take_back(stream& way, std::uint64_t number, bool needs_actor, step& current);
+  void break_stream(stream& way, step& current);
+  [[nodiscard]] bool takes_send(const send_link& way, std::size_t bytes) const;
   static void leave_stream(entry& left);
   void lose_all(stream& way, const error& reason, bool has_lost_process, step& current);
 
@@ -218,6 +221,7 @@ class send_order : public std::enable_shared_from_this<send_order> {
   std::size_t bytes_ = 0;
   std::uint64_t last_serial_ = 0;
   std::map<std::uint64_t, stream> streams_;
+  std::size_t broken_streams_ = 0;
   time_point last_tick_;
   list<queue*> awaited_;  // They have work for the actor, and hold calls.
   list<queue*> ready_;    // the others with such work

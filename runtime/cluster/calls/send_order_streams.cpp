@@ -51,11 +51,21 @@ void for_each_number(const range_list& ranges, const Function& function) {
   }
 }
 
-error false_confirmation(const std::string& member) {
-  return {errc::internal, concat({member, " has confirmed other sends than it was given"})};
+}  // namespace
+
+bool send_order::takes_send(const send_link& way, std::size_t bytes) const {
+  if (!way.takes_send(bytes)) return false;
+  const auto found = broken_streams_ == 0 ? streams_.end() : streams_.find(way.own_stream().id);
+  return found == streams_.end() || !found->second.is_broken;
 }
 
-}  // namespace
+void send_order::break_stream(stream& way, step& current) {
+  if (!std::exchange(way.is_broken, true)) ++broken_streams_;
+  lose_all(
+      way,
+      {errc::internal, concat({way.name.member, " has confirmed other sends than it was given"})},
+      false, current);
+}
 
 // All sends that a queue has under way are in one stream, so none overtakes another.
 bool send_order::fill_stream(queue& own, step& current) {
@@ -69,7 +79,7 @@ bool send_order::fill_stream(queue& own, step& current) {
                             next.kind->fits_stream && !next.send.was_lost;
     const auto* const route =
         may_stream ? routes_->find_stream(next.kind->call, next.key) : nullptr;
-    if (route == nullptr || !route->way->takes_send(next.bytes)) return own.streamed == 0;
+    if (route == nullptr || !takes_send(*route->way, next.bytes)) return own.streamed == 0;
     if (own.streamed > 0 && own.way->way != route->way) return false;
     add_to_stream(own, *route, current);
   }
@@ -149,10 +159,9 @@ bool send_order::apply(stream& way, const wire::SendOutcomes& outcomes, step& cu
 bool send_order::receive(std::uint64_t stream_id, const wire::SendOutcomes& outcomes) {
   step current(*this, step::thread::any);
   const auto found = streams_.find(stream_id);
-  if (found == streams_.end()) return false;
-  stream& way = found->second;
-  if (apply(way, outcomes, current)) return true;
-  lose_all(way, false_confirmation(way.name.member), false, current);
+  if (found == streams_.end() || found->second.is_broken) return false;
+  if (apply(found->second, outcomes, current)) return true;
+  break_stream(found->second, current);
   return false;
 }
 
@@ -191,7 +200,7 @@ void send_order::settle(std::uint64_t stream_id, const wire::StreamReport& repor
   way.silence = {};
   const auto is_applied = [&](const wire::SendOutcomes& each) { return apply(way, each, current); };
   if (report.received() > way.last_number || !std::ranges::all_of(report.outcomes(), is_applied))
-    return lose_all(way, false_confirmation(way.name.member), false, current);
+    return break_stream(way, current);
   if (std::exchange(way.last_number, report.received()) == report.received()) return;
   for (const std::uint64_t number : way.open.numbers()) {
     if (number > report.received()) take_back(way, number, false, current);
@@ -218,6 +227,8 @@ void send_order::tick(time_point now) {
   }
   std::erase_if(streams_,
                 [](const auto& named) { return !named.second.way && named.second.open.empty(); });
+  broken_streams_ = static_cast<std::size_t>(
+      std::ranges::count_if(streams_ | std::views::values, &stream::is_broken));
 }
 
 }  // namespace troupe::cluster

@@ -99,25 +99,37 @@ struct stream_server::arrived_frame {
   }
 
   /// To decode a send is code of the program.
-  void post_to_mailbox(int index) const {
-    const sends_in_common& common = common_of(index);
-    const std::string_view key = key_at(sends, index);
-    const batched_send send = send_at(sends.columns(), index);
-    detail::any_result content = decode(common.service->codecs.request, send.payload);
-    if (!content || key.empty() || key.size() > incoming_calls::max_key_bytes)
-      return give_back(index, index + 1);
-    const auto envelope =
-        detail::make_transient<streamed_request>(stream, place_of(index), *std::move(content));
-    detail::any_value enclosed =
-        detail::enclose<detail::remote_request>(envelope->content(), envelope);
-    detail::owned_message message =
-        detail::make_message(detail::message_kind::send, {{send.request_id}, trace_in(send)},
-                             common.attributes, &enclosed, detail::shared_content);
-    message->kilobytes = static_cast<std::uint32_t>(send.payload.size() / 1024);
-    detail::local_keys& keys = *common.service->actors();
-    const std::shared_ptr<detail::entity_cell> cell =
-        keys.directory().find_or_add(std::string(key));
-    if (!keys.turns().accept_streamed(*cell, message, *envelope)) envelope->note_return();
+  void post_to_mailboxes(const local_service& service) const {
+    detail::local_keys& keys = *service.actors();
+    // A node that wakes from a pause reads its links before it learns that its keys have moved.
+    const bool has_tenure = keys.gate().is_open_at(service.client->now());
+    std::shared_ptr<detail::entity_cell> cell;  // Sends to one entity often follow each other.
+    streamed_request::place place;
+    for (int index = 0, count = count_of(sends); index < count; ++index) {
+      const sends_in_common& common = common_of(index);
+      if (common.service.get() != &service) continue;
+      const std::string_view key = key_at(sends, index);
+      const batched_send send = send_at(sends.columns(), index);
+      detail::any_result content = decode(service.codecs.request, send.payload);
+      if (!has_tenure || !content || key.empty() || key.size() > incoming_calls::max_key_bytes) {
+        give_back(index, index + 1);
+        continue;
+      }
+      if (!cell || cell->name != key) {
+        cell = keys.directory().find_or_add(std::string(key));
+        place = place_of(index);
+      }
+      place.number = sends.first() + static_cast<std::uint64_t>(index);
+      const auto envelope =
+          detail::make_transient<streamed_request>(stream, place, *std::move(content));
+      detail::any_value enclosed =
+          detail::enclose<detail::remote_request>(envelope->content(), envelope);
+      detail::owned_message message =
+          detail::make_message(detail::message_kind::send, {{send.request_id}, trace_in(send)},
+                               common.attributes, &enclosed, detail::shared_content);
+      message->kilobytes = static_cast<std::uint32_t>(send.payload.size() / 1024);
+      if (!keys.turns().accept_streamed(*cell, message, *envelope)) envelope->note_return();
+    }
   }
 
   std::shared_ptr<served_stream> stream;
@@ -132,18 +144,23 @@ class stream_server::service_rows : public std::enable_shared_from_this<service_
     std::shared_ptr<const arrived_frame> frame;
     int first = 0;
     int end = 0;
+    bool may_begin = false;
   };
 
   explicit service_rows(std::shared_ptr<const cluster_hub> hub) : hub_(std::move(hub)) {}
 
+  /// For the thread that reads the link, since the jobs of two reads may pass each other.
+  [[nodiscard]] row& add(row added) {
+    const std::scoped_lock hold(lock_);
+    return rows_.emplace_back(std::move(added));
+  }
   /// For a job of the service's `arrivals`, like the rest.
-  void add(row added) {
+  void allow(row& added) {
     std::unique_lock hold(lock_);
-    rows_.push_back(std::move(added));
-    if (rows_.size() > 1) return;
-    row& only = rows_.front();
+    added.may_begin = true;
+    if (&added != &rows_.front()) return;
     hold.unlock();
-    begin(only);
+    begin(added);
   }
 
  private:
@@ -179,7 +196,7 @@ class stream_server::service_rows : public std::enable_shared_from_this<service_
     }
     std::unique_lock hold(lock_);
     if (ended.first == ended.end) rows_.pop_front();
-    if (rows_.empty()) return;
+    if (rows_.empty() || !rows_.front().may_begin) return;
     row& next = rows_.front();
     hold.unlock();
     next.frame->common_of(next.first).service->arrivals->run([self = shared_from_this(), &next] {
@@ -189,7 +206,7 @@ class stream_server::service_rows : public std::enable_shared_from_this<service_
 
   std::shared_ptr<const cluster_hub> hub_;
   std::mutex lock_;
-  std::deque<row> rows_;  // The first one runs.
+  std::deque<row> rows_;  // The first one runs, if it may.
 };
 
 // A stream that is known already was settled by way of another member.
@@ -235,19 +252,15 @@ void stream_server::begin(const std::shared_ptr<const arrived_frame>& frame, lin
     } else if (!can_be_watched(service->offer)) {
       std::shared_ptr<service_rows>& rows = rows_[service->offer.service()];
       if (!rows) rows = std::make_shared<service_rows>(home_->hub);
-      work.add(std::bind_front(&ordered_jobs::run, service->arrivals,
-                               [rows, frame, first, end] { rows->add({frame, first, end}); }));
+      work.add(std::bind_front(
+          &ordered_jobs::run, service->arrivals,
+          [rows, added = &rows->add({frame, first, end})] { rows->allow(*added); }));
     } else if (!std::ranges::contains(with_mailboxes, service)) {
       with_mailboxes.push_back(service);
     }
   }
-  for (const local_service* const service : with_mailboxes) {
-    service->arrivals->run([frame, service, count] {
-      for (int index = 0; index < count; ++index) {
-        if (frame->common_of(index).service.get() == service) frame->post_to_mailbox(index);
-      }
-    });
-  }
+  for (const local_service* const service : with_mailboxes)
+    service->arrivals->run([frame, service] { frame->post_to_mailboxes(*service); });
 }
 
 void stream_server::write_outcomes() {

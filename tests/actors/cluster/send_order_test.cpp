@@ -204,12 +204,22 @@ TEST_F(the_order_of_sends, loses_those_under_way_with_their_process_unless_they_
 TEST_F(the_order_of_sends, counts_all_as_lost_if_the_peer_confirms_what_it_never_got) {
   for (const auto& ranges :
        std::vector<std::vector<std::uint64_t>>{{1, 100}, {1}, {0, 1}, {2, 1}}) {
+    connect(link_->name.id + 1);
     send({"a1", "b1"});
     index_ = 0;
-    EXPECT_FALSE(order_->receive(1, outcomes(ranges)));
+    EXPECT_FALSE(order_->receive(link_->name.id, outcomes(ranges)));
   }
   EXPECT_FALSE(order_->receive(9, outcomes({})));
   EXPECT_EQ(node_->lost, (losses{{errc::internal, 8}}));
+}
+
+TEST_F(the_order_of_sends, gives_no_further_send_to_a_peer_that_has_confirmed_too_many) {
+  send(payloads(send_order::credit_sends + 2, "a"));
+  const wire::SendOutcomes too_many = outcomes({1, send_order::credit_sends + 2});
+  EXPECT_FALSE(order_->receive(1, too_many));
+  EXPECT_FALSE(order_->receive(1, too_many));
+  EXPECT_EQ(link_->sent.size(), send_order::credit_sends);
+  EXPECT_EQ(deliver(), (payloads{"a", "a"}));
 }
 
 TEST_F(the_order_of_sends, bounds_and_counts_the_sends_to_a_peer_that_gives_no_credit) {

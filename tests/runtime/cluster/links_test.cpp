@@ -152,6 +152,22 @@ TEST_F(linked_nodes, on_several_threads_keep_the_order_of_each_key_while_a_node_
   start("c", many_threads).add_keyed<ladder>("ladders");
 }
 
+TEST_F(linked_nodes, on_several_threads_keep_the_order_of_the_sends_to_a_service) {
+  const auto many_threads = [](options& settings) { settings.node.scheduler_threads = 12; };
+  constexpr int last_step = 20'000;
+  std::atomic<int> count = 0;
+  start("server", many_threads).add_function("ladder", [&](const number& next) {
+    if (next.value() == count + 1) ++count;
+    return number_of(count);
+  });
+  const steps remote = handle_of(start("client", many_threads), "ladder");
+  for (int step = 1; step <= last_step; ++step) {
+    EXPECT_FALSE(remote.send(number_of(step)));
+    if (step % 4 == 0) std::this_thread::yield();  // So they take many frames.
+  }
+  EXPECT_EQ(ask(remote, 0), last_step);
+}
+
 TEST_F(linked_nodes, take_sends_for_more_keys_than_may_be_under_way) {
   constexpr int keys = 300;
   constexpr int last_step = 5;
