@@ -41,6 +41,7 @@ WORKLOADS = {
     "send_when_ready": Workload(400, 5000, program="actor-workloads"),
     "send_from_outside": Workload(900, 5000, program="actor-workloads"),
     "send_on_member": Workload(2_400, 1000),
+    "read_on_member": Workload(2_200, 1000),
     "call_on_member": Workload(5_500, 1000),
     "send_validated": Workload(900, 1000, program="actor-workloads"),
     "send_with_objective": Workload(1_200, 1000, program="actor-workloads"),

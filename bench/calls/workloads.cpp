@@ -144,13 +144,12 @@ std::function<void(int)> prepare(node& host, std::string_view name) {
 }
 
 /// One of two entities with `save` that send a number of hops to each other.
-struct member_relay {
+struct reading_relay {
   service<count_message, success> other;
   std::latch* const* running;
   count_message hops = {};
 
-  void operator()(const count_message& left) {
-    hops.set_value(hops.value() + 1);
+  void operator()(const count_message& left) const {
     if (left.value() == 0) return (*running)->count_down();
     count_message next;
     next.set_value(left.value() - 1);
@@ -160,12 +159,20 @@ struct member_relay {
   void restore(const count_message& saved) { hops = saved; }
 };
 
+struct writing_relay : reading_relay {
+  void operator()(const count_message& left) {
+    hops.set_value(hops.value() + 1);
+    reading_relay::operator()(left);
+  }
+};
+
+template <class Relay>
 [[noreturn]] void count_sends_on_member(const options& settings, int count) {
   cluster_node host(settings);
   std::latch* running = nullptr;
   cluster_service<count_message, success> relays;
-  relays = host.add_keyed<member_relay>("relays", {}, [&](const std::string& key) {
-    return member_relay{relays.for_key(std::to_string(std::stoi(key) ^ 1)), &running};
+  relays = host.add_keyed<Relay>("relays", {}, [&](const std::string& key) {
+    return Relay{reading_relay{relays.for_key(std::to_string(std::stoi(key) ^ 1)), &running}};
   });
   const auto pass_tokens = [&](int hops) {
     std::latch tokens(client_count);
@@ -262,7 +269,8 @@ struct member_caller {
   settings.node.scheduler_threads = 1;
   settings.store.file = "store.sqlite";
   if (name == "key") count_key_calls(settings, count);
-  if (name == "send_on_member") count_sends_on_member(settings, count);
+  if (name == "send_on_member") count_sends_on_member<writing_relay>(settings, count);
+  if (name == "read_on_member") count_sends_on_member<reading_relay>(settings, count);
   if (name == "call_on_member") count_calls_on_member(settings, count);
   if (name == "remote") count_remote_calls(settings, count);
   if (name == "pipeline") count_items(settings, std::int64_t{count} * client_count);

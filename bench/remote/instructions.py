@@ -1,32 +1,38 @@
-"""Counts the instructions of both processes for one message with callgrind, for Troupe and for plain CAF."""
+"""Counts the instructions for one message with callgrind: those of both processes for Troupe and plain CAF, and those of one
+member for stored entities."""
 import re
 import shutil
 import sys
+from collections.abc import Callable
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from statistics import median
 
-from pair import KEYS, WORKLOADS, Pair, RunError
+from pair import KEYS, LARGE_BYTES, WORKLOADS, Pair, Process, RunError
 from shared import print_rows
+from stored import STORED_WORKLOADS, start_stored
 from systems import NAMES, prepare
 
-# The most that Troupe may take, as a multiple of plain CAF. The count of CAF depends on how many messages each wake-up
-# finds, and has been a tenth lower for calls and a sixth for sends, so the limits leave that much room.
+# The most that Troupe may take.
 LIMITS = {
-    "calls": 0.6,
-    "calls_keys": 0.65,
-    "sends": 0.7,
-    "sends_key": 0.75,
-    "sends_keys": 1.2,
+    "calls": 21_000,
+    "calls_keys": 21_000,
+    "sends": 8_600,
+    "sends_key": 8_000,
+    "sends_keys": 13_000,
+    "large": 6_500_000,
+    "stored_calls": 90_000,
+    "stored_outbox": 155_000,
 }
-WARM_UP_MESSAGES, MESSAGES, ROUNDS = 1000, 4000, 3
+MESSAGES, LARGE_MESSAGES, ROUNDS = 4096, 16, 3
 SLOWDOWN = 30  # of the clock; the nodes still need their timers to join
 
 
-def dump(pair: Pair, folder: Path) -> dict[str, Path]:
+def dump(processes: list[Process], folder: Path) -> dict[str, Path]:
     """Returns the profile of each role since the last dump."""
     profiles = {}
-    for process in (pair.server, pair.client):
+    for process in processes:
         process.execute("dump")
         profiles[process.role] = max(folder.glob(f"{process.role}.*"), key=lambda path: int(path.suffix[1:]))
     return profiles
@@ -38,51 +44,67 @@ def instructions_in(profile: Path) -> int:
     return int(total[1])
 
 
-def count_workload(pair: Pair, name: str, folder: Path) -> tuple[float, dict[str, Path]]:
-    """Returns the median of the rounds, and the profiles of the last."""
-    pair.run(WORKLOADS[name], WARM_UP_MESSAGES)
-    profiles, counts = dump(pair, folder), []
+def count_workload(name: str, run: Callable[[int], object], processes: list[Process], folder: Path, kept: Path | None) -> float:
+    """Returns the median of the rounds, and keeps the profiles of the last."""
+    messages = LARGE_MESSAGES if name in WORKLOADS and WORKLOADS[name].payload_bytes == LARGE_BYTES else MESSAGES
+    run(messages // 4)
+    profiles, counts = dump(processes, folder), []
     for _ in range(ROUNDS):
-        pair.run(WORKLOADS[name], MESSAGES)
-        profiles = dump(pair, folder)
-        counts.append(sum(map(instructions_in, profiles.values())) / MESSAGES)
+        run(messages)
+        profiles = dump(processes, folder)
+        counts.append(sum(map(instructions_in, profiles.values())) / messages)
     print(f"remote: {folder.name}, {name}:", *(f"{count:,.0f}" for count in counts), file=sys.stderr)
-    return median(counts), profiles
+    if kept:
+        kept.mkdir(parents=True, exist_ok=True)
+        for role, profile in profiles.items():
+            shutil.copy(profile, kept / f"remote_{name}_{folder.name}_{role}")
+    return median(counts)
 
 
-def count_system(system: str, names: list[str], programs: Path, folder: Path, kept: Path | None) -> list[float]:
+def callgrind(programs: Path, folder: Path, role: str) -> list[str]:
     slow_clock = programs.parent / "lib/libslow_clock.so"
     if not slow_clock.is_file() or not shutil.which("valgrind"):
         sys.exit(f"remote: counting needs valgrind on the PATH, and {slow_clock}")
-    folder.mkdir()
-    callgrind = ["env", f"LD_PRELOAD={slow_clock}", f"SLOW_CLOCK={SLOWDOWN}", "valgrind", "-q", "--tool=callgrind",
-                 "--instr-atstart=no", "--vgdb=no"]
-    counts = []
+    folder.mkdir(exist_ok=True)
+    return ["env", f"LD_PRELOAD={slow_clock}", f"SLOW_CLOCK={SLOWDOWN}", "valgrind", "-q", "--tool=callgrind",
+            "--instr-atstart=no", "--vgdb=no", f"--callgrind-out-file={folder / role}"]
+
+
+def count_system(system: str, names: list[str], programs: Path, folder: Path, kept: Path | None) -> dict[str, float]:
+    if not names:
+        return {}
     print(f"remote: starting {NAMES[system]} under callgrind", file=sys.stderr)
     with ExitStack() as cleanup:
-        pair = Pair(prepare(system, programs, folder), folder, cleanup,
-                    wrapper=lambda role: [*callgrind, f"--callgrind-out-file={folder / role}"])
+        pair = Pair(prepare(system, programs, folder), folder, cleanup, wrapper=partial(callgrind, programs, folder))
         pair.run(WORKLOADS["calls_keys"], KEYS)  # The first call to a key creates it.
         pair.server.execute("instrument")
         pair.client.execute("instrument")
-        for name in names:
-            count, profiles = count_workload(pair, name, folder)
-            counts.append(count)
-            if kept:
-                kept.mkdir(parents=True, exist_ok=True)
-                for role, profile in profiles.items():
-                    shutil.copy(profile, kept / f"remote_{name}_{system}_{role}")
-    return counts
+        return {name: count_workload(name, partial(pair.run, WORKLOADS[name]), [pair.server, pair.client], folder, kept)
+                for name in names}
 
 
-def check_instructions(names: list[str], programs: Path, folder: Path, kept: Path | None) -> bool:
-    """Prints the table, and returns whether all ratios are within their limits."""
+def count_stored(names: list[str], programs: Path, folder: Path, kept: Path | None) -> dict[str, float]:
+    if not names:
+        return {}
+    print("remote: starting the stored entities under callgrind", file=sys.stderr)
+    with ExitStack() as cleanup:
+        process = start_stored(programs, cleanup, callgrind(programs, folder, "member"))
+        process.execute("instrument")
+        return {name: count_workload(name, partial(process.query, STORED_WORKLOADS[name][0]), [process], folder, kept)
+                for name in names}
+
+
+def check_instructions(names: list[str], systems: list[str], programs: Path, folder: Path, kept: Path | None) -> bool:
+    """Prints the table, and returns whether all counts are within their limits."""
+    remote = [name for name in names if name in WORKLOADS]
     try:
-        columns = [count_system(system, names, programs, folder / system, kept) for system in ("troupe", "caf")]
+        troupe = count_system("troupe", remote, programs, folder / "troupe", kept)
+        troupe |= count_stored([name for name in names if name not in remote], programs, folder / "stored", kept)
+        caf = count_system("caf", remote if "caf" in systems else [], programs, folder / "caf", kept)
     except RunError as error:
         sys.exit(f"remote: {error}")
-    rows = [[f"`{name}`: {WORKLOADS[name].title}", f"{troupe:,.0f}", f"{caf:,.0f}", f"{troupe / caf:.2f}",
-             f"{'within' if troupe / caf <= LIMITS[name] else 'ABOVE'} {LIMITS[name]:.2f}"]
-            for name, troupe, caf in zip(names, *columns)]
-    print_rows(["instructions for one message", "Troupe", "CAF", "ratio", "limit"], rows)
-    return all(troupe / caf <= LIMITS[name] for name, troupe, caf in zip(names, *columns))
+    rows = [[f"`{name}`: {WORKLOADS[name].title if name in remote else STORED_WORKLOADS[name][1]}", f"{count:,.0f}",
+             f"{caf[name]:,.0f}" if name in caf else "", f"{'within' if count <= LIMITS[name] else 'ABOVE'} {LIMITS[name]:,}"]
+            for name, count in troupe.items()]
+    print_rows(["instructions for one message", "Troupe", "CAF", "limit"], rows)
+    return all(count <= LIMITS[name] for name, count in troupe.items())

@@ -1,9 +1,11 @@
 """Measures calls and sends between two processes with Troupe, plain CAF, Erlang/OTP and Apache Pekko, with and
-without TLS, and prints Markdown tables. A whole run takes about three minutes. bench/remote/README.md has the method.
+without TLS, and stored entities beside the bare database. It prints Markdown tables.
+A whole run takes about three minutes. bench/remote/README.md has the method.
 
 examples:
   ./dev bench remote
   ./dev bench remote --systems troupe caf --workloads calls sends_key --tls off --rounds 5
+  ./dev bench remote --workloads stored_calls stored_bare
   ./dev bench remote --instructions
   ./dev bench remote --instructions --workloads calls --profiles /tmp/profiles
 """
@@ -19,6 +21,7 @@ from statistics import median
 from instructions import LIMITS, check_instructions
 from pair import KEYS, LARGE_BYTES, ROUND_TRIP_SECONDS, WORKLOADS, Pair, Round, RunError, Workload
 from shared import ROOT, machine, print_rows
+from stored import STORED_WORKLOADS, print_stored
 from systems import NAMES, System, make_certificates, prepare
 
 ROUND_SECONDS, MIN_MESSAGES = 0.3, 16
@@ -160,27 +163,36 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="./dev bench remote", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--systems", nargs="+", choices=NAMES, default=list(NAMES))
-    parser.add_argument("--workloads", nargs="+", choices=WORKLOADS, metavar="NAME", help=", ".join(WORKLOADS))
+    all_names = [*WORKLOADS, *STORED_WORKLOADS]
+    parser.add_argument("--workloads", nargs="+", choices=all_names, metavar="NAME", help=", ".join(all_names))
     parser.add_argument("--tls", choices=("off", "on", "both"), default="both")
     parser.add_argument("--rounds", type=int, choices=range(1, 21), metavar="1..20", default=3)
     parser.add_argument("--instructions", action="store_true",
                         help=f"counts the instructions of {', '.join(LIMITS)} for Troupe and CAF without TLS, "
-                             "and fails if a ratio is above its limit")
+                             "and fails if one of Troupe is above its limit")
     parser.add_argument("--profiles", type=Path, metavar="FOLDER", help="keeps the files of callgrind")
     parser.add_argument("--programs", type=Path, metavar="FOLDER", default=ROOT / "build/release/bin",
-                        help="the folder of remote-troupe and remote-caf; counting needs ../lib/libslow_clock.so")
+                        help="the folder of remote-troupe, remote-stored and remote-caf; counting needs ../lib/libslow_clock.so")
     arguments = parser.parse_args()
-    names = list(dict.fromkeys(arguments.workloads or (list(LIMITS) if arguments.instructions else list(WORKLOADS))))
+    names = list(dict.fromkeys(arguments.workloads or (list(LIMITS) if arguments.instructions else all_names)))
     if arguments.instructions:
         if not set(names) <= set(LIMITS):
             parser.error(f"--instructions counts only {', '.join(LIMITS)}")
-        if any(getattr(arguments, option) != parser.get_default(option) for option in ("systems", "tls", "rounds")):
-            parser.error("--instructions takes none of --systems, --tls and --rounds")
+        if any(getattr(arguments, option) != parser.get_default(option) for option in ("tls", "rounds")):
+            parser.error("--instructions takes neither --tls nor --rounds")
     elif arguments.profiles:
         parser.error("--profiles needs --instructions")
+    programs = arguments.programs.resolve()
     with tempfile.TemporaryDirectory() as folder:
-        passes = (check_instructions(names, arguments.programs.resolve(), Path(folder), arguments.profiles)
-                  if arguments.instructions else compare(arguments, names, Path(folder)))
+        if arguments.instructions:
+            return 0 if check_instructions(names, arguments.systems, programs, Path(folder), arguments.profiles) else 1
+        remote = [name for name in names if name in WORKLOADS]
+        passes = not remote or compare(arguments, remote, Path(folder))
+    if stored := [name for name in names if name in STORED_WORKLOADS]:
+        try:
+            print_stored(stored, programs, arguments.rounds)
+        except RunError as error:
+            sys.exit(f"remote: {error}")
     return 0 if passes else 1
 
 

@@ -1,5 +1,6 @@
 // The server and the client of README.md as two nodes of a cluster. Only the server runs the services.
 
+#include <troupe/actors.hpp>
 #include <troupe/cluster.hpp>
 
 #include <google/protobuf/wrappers.pb.h>
@@ -13,7 +14,6 @@ namespace {
 
 using request = google::protobuf::BytesValue;
 using response = google::protobuf::Int64Value;
-using receiver_list = std::vector<service<request, response>>;
 
 struct counter {
   response count;
@@ -26,6 +26,28 @@ struct counter {
   }
   [[nodiscard]] response save() const { return count; }
   void restore(const response& saved) { count = saved; }
+};
+
+/// An entity usually has several kinds of messages, so each travels with the name of its type.
+struct entity : counter {
+  using requests = one_of<google::protobuf::StringValue, google::protobuf::BoolValue, request,
+                          google::protobuf::Int32Value, google::protobuf::DoubleValue>;
+
+  response operator()(const request& message) { return counter::operator()(message); }
+  void operator()(const google::protobuf::StringValue& /*unused*/) {}
+  void operator()(const google::protobuf::BoolValue& /*unused*/) {}
+  void operator()(const google::protobuf::Int32Value& /*unused*/) {}
+  void operator()(const google::protobuf::DoubleValue& /*unused*/) {}
+};
+
+struct receiver_list {
+  template <class Use>
+  void visit(std::size_t receiver, const Use& use) const {
+    receiver < first_key ? use(services[receiver]) : use(entities[receiver - first_key]);
+  }
+
+  std::vector<service<request, response>> services;
+  std::vector<actor_ref<entity>> entities = {};
 };
 
 request request_of(std::string payload) {
@@ -55,33 +77,36 @@ options options_of(const process_plan& plan) {
 
 void call_next(const receiver_list& receivers, caller& loop) {
   if (!loop.begin_call()) return;
-  receivers[loop.receiver].call(request_of(loop.messages.payload()), call_timeout,
-                                [&receivers, &loop](const result<response>& count) {
-                                  if (!count) fail(count.error().text);
-                                  loop.end_call(count->value());
-                                  call_next(receivers, loop);
-                                });
+  receivers.visit(loop.receiver, [&](const auto& receiver) {
+    receiver.call(request_of(loop.messages.payload()), call_timeout,
+                  [&receivers, &loop](const result<response>& count) {
+                    if (!count) fail(count.error().text);
+                    loop.end_call(count->value());
+                    call_next(receivers, loop);
+                  });
+  });
 }
 
 [[noreturn]] void run_server(cluster_node& host) {
   host.add<counter>("small");
   host.add<counter>("large");
-  host.add_keyed<counter>("keys");
+  host.add_keyed<entity>("keys");
   execute_commands();
 }
 
 [[noreturn]] void run_client(const cluster_node& host) {
-  receiver_list receivers{host.service<request, response>("small"),
-                          host.service<request, response>("large")};
-  const auto keys = host.service<request, response>("keys");
+  receiver_list receivers{
+      {host.service<request, response>("small"), host.service<request, response>("large")}};
+  const auto keys = host.keys_of<entity>("keys");
   for (std::size_t key = 0; key < key_count; ++key)
-    receivers.push_back(keys.for_key(std::to_string(key)));
+    receivers.entities.push_back(keys.for_key(std::to_string(key)));
   // This call waits until the node has joined.
-  if (const auto count = receivers[first_key].call({}, call_timeout); !count)
+  if (const auto count = receivers.entities.front().call(request(), call_timeout); !count)
     fail(count.error().text);
-  const auto send = [&](std::size_t receiver, std::string payload) {
-    if (const error problem = receivers[receiver].send(request_of(std::move(payload))))
-      fail(problem.text);
+  const auto send = [&](std::size_t index, std::string payload) {
+    receivers.visit(index, [&](const auto& receiver) {
+      if (const error problem = receiver.send(request_of(std::move(payload)))) fail(problem.text);
+    });
   };
   execute_commands({[&](caller& loop) { call_next(receivers, loop); }, send});
 }
