@@ -173,6 +173,7 @@ struct present_rows {
   bool state = false;
   bool timers = false;
   bool requests = false;
+  bool outboxes = false;  // those of the senders that a write names
 };
 
 struct store_request {

@@ -36,7 +36,8 @@ class broker_state {
 
   caf::behavior make_behavior() {
     using namespace caf::io;
-    if (hub_->setup().addresses.listen) last_words_.emplace(self_, cluster_thread::loop_of(self_.system()));
+    if (hub_->setup().addresses.listen)
+      last_words_.emplace(self_, cluster_thread::loop_of(self_.system()));
     run([](cluster_state&) {});
     return {
         [this](const cluster_task& task) { run(task.run); },

@@ -75,7 +75,8 @@ cluster::local_service add_runners(cluster::cluster_module& module,
 // Until the cluster's actor has opened the keys, messages go through it, and a whole burst would follow the first of them.
 void await_open_keys(const cluster::cluster_hub& hub) {
   const auto has_run = std::make_shared<awaited_value<bool>>();
-  if (!hub.setup().simulated && hub.post({[has_run](cluster::cluster_state&) { has_run->set(true); }}))
+  if (!hub.setup().simulated &&
+      hub.post({[has_run](cluster::cluster_state&) { has_run->set(true); }}))
     std::ignore = has_run->wait_until(hub.now() + std::chrono::milliseconds(100));
 }
 

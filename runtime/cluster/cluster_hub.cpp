@@ -75,6 +75,7 @@ bool cluster_hub::post(cluster_task task) const {
   const auto permit = host_->enter_nested();
   const auto receiver = permit ? actor_.get() : nullptr;
   if (receiver) caf::anon_send(receiver, std::move(task));
+  end_call_list();
   return static_cast<bool>(receiver);
 }
 
@@ -154,12 +155,40 @@ void cluster_hub::call(recycled<call_request> owned) const {
     request.order_mark.reset();
     return pending->complete(rejected(call_slots::full_error()));
   }
-  if (const caf::actor receiver = actor_.get()) {
-    caf::anon_send(receiver, cluster_task{[pending = std::move(pending), counted = count_post(),
-                                           address = receiver.address()](cluster_state& state) {
-                     state.sends().start(pending->take_for(address));
-                   }});
-  }
+  give_to_actor(std::move(pending));
+}
+
+struct cluster_hub::call_list {
+  caf::actor_addr actor;
+  std::shared_ptr<void> counted;
+  std::vector<std::shared_ptr<pending_call>> calls = {};
+};
+
+// The message leaves under the lock, or a caller's next task could pass a list that another thread has begun.
+void cluster_hub::give_to_actor(std::shared_ptr<pending_call> pending) const {
+  constexpr std::size_t max_calls_in_list = 64;  // so that heartbeats pass
+  const caf::actor receiver = actor_.get();
+  if (!receiver) return;
+  std::shared_ptr<call_list> list;  // Its end may run callbacks, so it outlasts the lock.
+  std::shared_ptr<call_list> former;
+  const std::scoped_lock hold(calls_lock_);
+  former = open_list_.lock();
+  if (former && former->actor == receiver && former->calls.size() < max_calls_in_list)
+    return former->calls.push_back(std::move(pending));
+  open_list_ = list = std::make_shared<call_list>(receiver.address(), count_post());
+  list->calls.push_back(std::move(pending));
+  caf::anon_send(receiver, cluster_task{[self = shared_from_this(), list](cluster_state& state) {
+                   self->end_call_list(list.get());
+                   for (const auto& each : std::exchange(list->calls, {}))
+                     state.sends().start(each->take_for(list->actor));
+                 }});
+}
+
+void cluster_hub::end_call_list(const call_list* only) const {
+  std::shared_ptr<call_list> open;
+  const std::scoped_lock hold(calls_lock_);
+  open = open_list_.lock();
+  if (only == nullptr || open.get() == only) open_list_.reset();
 }
 
 std::shared_ptr<detail::lost_messages> cluster_hub::losses_of(const std::string& service) const {

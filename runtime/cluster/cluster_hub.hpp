@@ -4,6 +4,7 @@
 #include <troupe/published.hpp>
 
 #include <map>
+#include <mutex>
 
 #include "runtime/cluster/calls/known_messages.hpp"
 #include "runtime/cluster/calls/local_service.hpp"
@@ -194,6 +195,10 @@ class cluster_hub : public std::enable_shared_from_this<cluster_hub> {
   }
 
  private:
+  struct call_list;
+
+  void give_to_actor(std::shared_ptr<pending_call> pending) const;
+  void end_call_list(const call_list* only = nullptr) const;
   /// Returns false if the call is left to the actor.
   [[nodiscard]] bool start_on_link(const std::shared_ptr<pending_call>& pending) const;
 
@@ -214,13 +219,15 @@ class cluster_hub : public std::enable_shared_from_this<cluster_hub> {
 
   detail::actor_slot actor_;
   std::function<void(const cluster_task&)> run_simulated_;
-  const std::shared_ptr<std::atomic<bool>> is_stopping_ = std::make_shared<std::atomic<bool>>(false);
+  const std::shared_ptr<std::atomic<bool>> is_stopping_ =
+      std::make_shared<std::atomic<bool>>(false);
   mutable paced_tasks watch_tasks_;
   const std::shared_ptr<shared_count> posts_ = std::make_shared<shared_count>();
   const std::shared_ptr<shared_count> watches_ = std::make_shared<shared_count>();
 
   published<desired_state> desired_;
-  const std::shared_ptr<published<cluster_view>> view_ = std::make_shared<published<cluster_view>>();
+  const std::shared_ptr<published<cluster_view>> view_ =
+      std::make_shared<published<cluster_view>>();
   published<cluster_report> report_;
   mutable published<std::shared_ptr<const route_table>> routes_{std::make_shared<route_table>()};
 
@@ -230,6 +237,9 @@ class cluster_hub : public std::enable_shared_from_this<cluster_hub> {
       std::make_shared<detail::open_request_count>();
   // for services that this node does not run
   mutable published<std::map<std::string, std::shared_ptr<detail::lost_messages>>> losses_;
+  // The calls that are made while the actor is busy share one message, which owns their list. Any other task ends the list.
+  mutable std::mutex calls_lock_;
+  mutable std::weak_ptr<call_list> open_list_;
   // Messages to a service that was removed and added again keep their order.
   published<std::map<std::string, std::weak_ptr<ordered_jobs>>> arrivals_;
   std::array<std::atomic<bool>, 2> store_uses_ = {};

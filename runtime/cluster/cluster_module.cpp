@@ -342,9 +342,9 @@ void cluster_module::add_services(group& root) {
               {.thread = borrowed});
   if (hub->setup().simulated || !hub->setup().addresses.seeds.empty()) {
     const auto look_up = [hub] {
-      hub->change_desired(
-          [seeds = hub->setup().simulated ? hub->setup().simulated->seeds() : resolve_seeds(hub->setup().addresses)](
-              desired_state& desired) { desired.seeds = seeds; });
+      hub->change_desired([seeds = hub->setup().simulated ? hub->setup().simulated->seeds()
+                                                          : resolve_seeds(hub->setup().addresses)](
+                              desired_state& desired) { desired.seeds = seeds; });
     };
     own.every(2s, "seeds", look_up, {.first_after = 1ms, .thread = borrowed});
   }
@@ -365,10 +365,10 @@ void cluster_module::add_services(group& root) {
       .invalidated = std::bind_front(pass_invalidation, hub)};
   if (socket_)
     hub->log().info("cluster_listening",
-                  {{"name", hub->setup().identity.name},
-                   {"address", hub->setup().identity.address},
-                   {"open_to", hub->settings().ca_file.empty() ? "holders of its secret"
-                                                             : "certificates of its CA"}});
+                    {{"name", hub->setup().identity.name},
+                     {"address", hub->setup().identity.address},
+                     {"open_to", hub->settings().ca_file.empty() ? "holders of its secret"
+                                                                 : "certificates of its CA"}});
 }
 
 std::vector<http_route> cluster_module::routes() { return cluster_routes(hub_, is_enabled_); }

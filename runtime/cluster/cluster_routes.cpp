@@ -125,7 +125,8 @@ class order_handler {
   }
 
   void acknowledge(const http_request& request, const http_responder& respond) {
-    if (const auto problem = admit({request.user, "cluster acknowledge", hub_->setup().identity.name}))
+    if (const auto problem =
+            admit({request.user, "cluster acknowledge", hub_->setup().identity.name}))
       return respond(error_response(problem));
     std::vector<loss_report> cleared;
     if (const auto problem = hub_->store().transaction([&](store::sql_connection& connection) {

@@ -38,7 +38,8 @@ wire::Member first_record(cluster_context& context, const node_identity& identit
 // The binding does not compile if it lacks a member.
 cluster_context with_watched_store(cluster_context context, store_watch& watch) {
   auto& [settings, peers, services, store, log, random, now, clock, protocol, interval, counters,
-         system_clock_offset, store_generation, generation_seen, keys_due, sent_slots, served_slots] = context;
+         system_clock_offset, store_generation, generation_seen, keys_due, sent_slots,
+         served_slots] = context;
   if (!sent_slots) sent_slots = std::make_shared<call_slots>(settings);
   if (!served_slots) served_slots = std::make_shared<call_slots>(settings);
   return {.settings = std::move(settings),
@@ -325,9 +326,8 @@ bool cluster_state::is_drained() const {
       links_.connections() == 0 || context_.now - last_drain_notice_ >= context_.interval / 2;
   const local_actors* const actors = context_.services.actors();
   return members_.self().record.draining() && others_know && links_.is_quiet() &&
-         (actors == nullptr || !actors->serves_streams()) &&
-         incoming_.size() == 0 && served_.is_idle() && incoming_.has_handed_over() &&
-         watches_.has_handed_over();
+         (actors == nullptr || !actors->serves_streams()) && incoming_.size() == 0 &&
+         served_.is_idle() && incoming_.has_handed_over() && watches_.has_handed_over();
 }
 
 cluster_view cluster_state::view() {

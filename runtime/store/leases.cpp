@@ -126,8 +126,8 @@ bool update_values(sql_connection& connection, std::span<const leased_value> val
   std::vector<sql_value> parameters;
   const std::string list = as_value_list(values, dialect::sqlite, parameters);
   connection.execute_list(
-      concat({"UPDATE troupe_values SET value = fresh.column3, fencing = fresh.column4 FROM (", list,
-              ") AS fresh WHERE lease = fresh.column1 AND key = fresh.column2"}),
+      concat({"UPDATE troupe_values SET value = fresh.column3, fencing = fresh.column4 FROM (",
+              list, ") AS fresh WHERE lease = fresh.column1 AND key = fresh.column2"}),
       parameters);
   return connection.select<std::uint64_t>("SELECT changes()").at(0) == values.size();
 }
@@ -138,7 +138,8 @@ void write_in_parts(sql_connection& connection, std::span<leased_value> values, 
     const std::span<leased_value> part = values.first(size_of_statement(connection, values.size()));
     values = values.subspan(part.size());
     if (!updates || !update_values(connection, part))
-      write_leased_values(connection, {std::move_iterator(part.begin()), std::move_iterator(part.end())});
+      write_leased_values(connection,
+                          {std::move_iterator(part.begin()), std::move_iterator(part.end())});
   }
 }
 
@@ -203,7 +204,8 @@ void replace_values(sql_connection& connection, const std::vector<std::string>& 
                     std::vector<leased_value> values) {
   constexpr std::size_t min_updates = 8;
   const bool may_update = connection.language() == dialect::sqlite && values.size() >= min_updates;
-  const bool is_small = !may_update && size_of_statement(connection, values.size()) == values.size();
+  const bool is_small =
+      !may_update && size_of_statement(connection, values.size()) == values.size();
   if (is_small && deleted.empty())
     return upsert_values(connection, std::move(values), {}, {}, in_transaction::no);
   std::vector<sql_value> parameters{values.at(0).term.name};
@@ -216,8 +218,9 @@ void replace_values(sql_connection& connection, const std::vector<std::string>& 
                          in_transaction::no);
   try {
     connection.exclusive_transaction([&] {
-      const auto absent = may_update ? std::ranges::partition(values, &leased_value::is_present).begin()
-                                     : values.begin();
+      const auto absent = may_update
+                              ? std::ranges::partition(values, &leased_value::is_present).begin()
+                              : values.begin();
       write_in_parts(connection, {values.begin(), absent}, true);
       write_in_parts(connection, {absent, values.end()}, false);
       if (!deleted.empty()) connection.execute_list(deletion, parameters);

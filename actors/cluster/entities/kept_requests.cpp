@@ -485,6 +485,7 @@ void kept_requests::add_send(const request_identity& identity, bool is_refused, 
       history_after(last ? *last : wire::KeptRequests(), identity.sent, is_refused);
   next.set_version(kept_requests_version);
   if (recent_positions_.size() >= max_recent_positions) recent_positions_.clear();
+  has_new_outbox_ |= identity.outbox_row.empty();
   const std::string name = outbox_row(identity.sent);
   rows[name] = recent_positions_[name] = next.SerializeAsString();
 }

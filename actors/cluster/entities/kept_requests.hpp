@@ -91,6 +91,8 @@ class kept_requests {
               bool erases, key_rows& rows);
   /// Completes these rows for a write. There is at least one then. Its tag says when the sweep must look at the key.
   void save(std::int64_t now_ms, bool is_vacant, key_rows& rows);
+  /// Whether a send since the last call was the first of its outbox, whose row is new then.
+  [[nodiscard]] bool take_new_outbox() noexcept { return std::exchange(has_new_outbox_, false); }
   /// The store has that write. Returns whether the archive must be swept now, since the tag of a busy key is never due.
   [[nodiscard]] bool confirm();
   /// If the key has no rows, they may have expired. It then refuses retries that could be from before that.
@@ -149,6 +151,7 @@ class kept_requests {
   request_archive archive_;
   archive_view view_;
   key_rows recent_positions_;
+  bool has_new_outbox_ = false;
 };
 
 }  // namespace troupe::cluster

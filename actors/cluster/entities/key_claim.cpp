@@ -97,6 +97,7 @@ store_request key_claim::take_write(const std::string& service, key_record recor
   if (std::exchange(has_work_row, !row.empty()) || !row.empty()) write.timers = std::move(row);
   leave_out_unchanged_rows(*this, write);
   write.present = std::exchange(present, {has_state, present.timers || write.timers, true});
+  write.present.outboxes = !requests.take_new_outbox();
   if (write.kind == action::erase_key) present.timers = false;
   return write;
 }

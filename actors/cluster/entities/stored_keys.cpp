@@ -21,13 +21,13 @@ error over_limit(std::string text, duration retry_after = {}) {
 request_ptr request_for(arriving_call&& arriving, reply_callback done) {
   using source = detail::call_origin::kind;
   const source origin = origin_in(arriving.call).source;
-  request_identity identity(arriving.call);
-  return std::make_shared<stored_request>(
-      stored_request{.arrived = std::move(arriving),
-                     .done = std::move(done),
-                     .identity = std::move(identity),
-                     .is_accepted = origin == source::timer || origin == source::outbox,
-                     .is_background = origin != source::caller});
+  auto request = std::make_shared<stored_request>();
+  request->identity = request_identity(arriving.call);
+  request->arrived = std::move(arriving);
+  request->done = std::move(done);
+  request->is_accepted = origin == source::timer || origin == source::outbox;
+  request->is_background = origin != source::caller;
+  return request;
 }
 
 bool may_shed(const stored_request& request) {

@@ -55,7 +55,8 @@ void frame_stream::send_pieces() {
   while (!waiting_.empty() && pieces_.has_room()) {
     pieces_.record_send(now_);
     const std::string_view head = waiting_.front().head;
-    const std::string_view body = waiting_.front().body ? *waiting_.front().body : std::string_view();
+    const std::string_view body =
+        waiting_.front().body ? *waiting_.front().body : std::string_view();
     const std::size_t in_head = std::min(waiting_offset_, head.size());
     const std::string_view of_head = head.substr(in_head, piece_bytes);
     const std::string_view of_body =
@@ -115,7 +116,8 @@ result<std::optional<std::string_view>> frame_stream::next(std::size_t max_bytes
     if (unread.starts_with("\x16\x03"))
       return error{errc::bad_input, "it uses TLS, and this node does not"};
     if (std::clamp(kind, segment::message, segment::messages_read) != kind) return foreign_bytes();
-    const auto total = size + (kind == segment::message ? 0 : assembled_.size() + (body_ ? body_->size() : 0));
+    const auto total =
+        size + (kind == segment::message ? 0 : assembled_.size() + (body_ ? body_->size() : 0));
     if (size > piece_bytes || total > max_bytes) {
       return error{errc::too_large, concat({"it announces ", std::to_string(total),
                                             " bytes, which is more than it may send"})};

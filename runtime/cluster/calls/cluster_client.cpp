@@ -536,10 +536,12 @@ error invalidate_elsewhere(const cluster_hub& hub, const std::string& service,
   auto call = order_call(request ? wire::Order::INVALIDATE : wire::Order::INVALIDATE_ALL, service);
   call.set_payload(*std::move(payload));
   call.mutable_order()->set_signature(codecs.signature());
-  const bool is_posted = hub.post(
-      {[call = std::move(call), mark = hub.order()->add_mark(service, {}, {}, send_order::mark_kind::lasting),
-        counted = hub.count_post()](
-           cluster_state& state) { state.outgoing().invalidations().broadcast(call); }});
+  const bool is_posted =
+      hub.post({[call = std::move(call),
+                 mark = hub.order()->add_mark(service, {}, {}, send_order::mark_kind::lasting),
+                 counted = hub.count_post()](cluster_state& state) {
+        state.outgoing().invalidations().broadcast(call);
+      }});
   return is_posted ? error{} : error{errc::unavailable, "the links of this node do not run"};
 }
 

@@ -2,6 +2,7 @@
 
 #include <troupe/personal_data.hpp>
 
+#include "actors/cluster/entities/kept_requests.hpp"
 #include "actors/cluster/entities/key_rows.hpp"
 #include "runtime/cluster/entities/old_requests.hpp"
 #include "runtime/cluster/entities/pending_queries.hpp"
@@ -22,11 +23,17 @@ namespace {
 void add_values_of(const store_request& write, std::vector<store::leased_value>& values) {
   const store::lease_term term{write.lease, write.fencing};
   const bool erases = write.kind == store_request::action::erase_key;
-  if (!erases && !write.keeps_state) values.push_back({term, "state", {write.value}, write.present.state});
+  const present_rows& present = write.present;
+  if (!erases && !write.keeps_state)
+    values.push_back({term, "state", {write.value}, present.state});
   if (write.timers && !(erases && write.timers->empty()))
-    values.push_back({term, "timers", {*write.timers}, write.present.timers});
-  for (const auto& [name, row] : write.rows) 
-    values.push_back({term, name, {row}, write.present.requests && name == "requests"});
+    values.push_back({term, "timers", {*write.timers}, present.timers});
+  for (const auto& [name, row] : write.rows) {
+    const bool is_present = name.starts_with(kept_requests::outbox_prefix)
+                                ? present.outboxes
+                                : present.requests && name == kept_requests::senders_row;
+    values.push_back({term, name, {row}, is_present});
+  }
 }
 
 void write_one_key(store::sql_connection& connection, const store_request& write) {
