@@ -207,6 +207,24 @@ TEST_F(many_sends, that_only_read_a_stored_entity_run_once_although_their_reply_
   expect_counts(3);
 }
 
+TEST(a_send_that_has_waited_for_its_receiver, outlasts_the_end_of_its_link) {
+  simulation world{simulation_options()};
+  cluster_simulation cluster{world, 3, [](group& /*node*/, cluster_handle& members) {
+                               members.add_keyed<ladder>("memory");
+                             }};
+  world.inject("loss", "target: '*/link/*', share: 100%, from: 10s, lasts: 3500ms");
+  const auto keys = cluster.keys_of<ladder>("n1", "memory");
+  for (const char* name : {"a", "b", "c", "d", "e", "f"})
+    ASSERT_FALSE(keys.for_key(name).send(text_of("slow")));
+  std::string metrics;
+  world.require("the metrics were read", [&] {
+    metrics = world.request("n1", {.path = "/metrics"})->body;
+    return true;
+  });
+  EXPECT_EQ(world.run(60s).violations, std::vector<std::string>());
+  EXPECT_FALSE(metrics.contains("troupe_lost_messages_total{"));
+}
+
 TEST_F(many_sends, and_calls_share_the_commits_of_a_stored_entity_on_a_quick_disk) {
   int requests = 0;
   for (const char* node : {"n1", "n2", "n3"}) {

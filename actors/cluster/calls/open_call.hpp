@@ -82,6 +82,8 @@ struct call_request {
   std::uint64_t after_send = 0;  // Unless it is 0, the call waits for `resume` with this number.
   // The name and the node id of a member that may have run it in a batch or a stream.
   std::optional<std::pair<std::string, std::uint64_t>> lost_with = {};
+  // It is asked before an attempt, as long as none may have run. After true the call ends with an empty reply.
+  std::function<bool()> takes_back = {};
   // Later messages of this node to its receiver follow it, until it has left the node or has ended. See `send_order`.
   std::shared_ptr<void> order_mark = {};
   std::shared_ptr<send_group> sends =
@@ -105,6 +107,7 @@ inline void call_request::Clear() {
   on_chunk = nullptr;
   after_send = 0;
   lost_with.reset();
+  takes_back = nullptr;
   order_mark.reset();
   sends.reset();
 }

@@ -177,6 +177,7 @@ void outgoing_calls::dispatch(open_call& open) {
     }
     return pause(open, chosen.error());
   }
+  if (request.takes_back && !open.may_have_run && request.takes_back()) return finish(open, {});
   if (request.cancels_if_local && chosen->hop->is_self)
     return finish(open, failure({errc::cancelled, {}}));
   if (chosen->hop != chosen->target.node && context_.now < open.first_relay)

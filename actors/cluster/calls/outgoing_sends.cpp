@@ -160,18 +160,29 @@ void outgoing_sends::send_alone(position open, turn& current) {
   if (first.sequence != 0) call.mutable_identity()->set_sequence(first.sequence);
   std::optional<std::pair<std::string, std::uint64_t>> lost_with;
   if (first.was_lost) lost_with.emplace(open->loser.member, open->loser.node_id);
+  // A send that has waited for its receiver goes on in a batch, which outlasts a lost link.
+  const auto takes_back = [this, open, &current] {
+    if (current.is_too_large || open->sends.front().was_lost) return false;
+    const std::optional<batch_receiver> receiver = batch_receiver_for(open->request.call);
+    return current.is_taken_back = receiver && !receiver->is_stored;
+  };
+  const auto done = [this, open, &current](const wire::Reply& reply) {
+    if (std::exchange(current.is_taken_back, false)) {
+      due_.emplace(parts_.context.now, open);
+      return;
+    }
+    const error problem = error_in(reply);
+    open->request.sends->end(sends_that_share(problem, 1, *open), problem);
+    if (!problem) open->window = std::max<std::size_t>(open->window, 2);
+    end_turn(open, {});
+  };
   parts_.calls.start({.call = std::move(call),
                       .deadline = current.deadline,
-                      .done =
-                          [this, open](const wire::Reply& reply) {
-                            const error problem = error_in(reply);
-                            open->request.sends->end(sends_that_share(problem, 1, *open), problem);
-                            if (!problem) open->window = std::max<std::size_t>(open->window, 2);
-                            end_turn(open, {});
-                          },
+                      .done = done,
                       .cancel = open->request.cancel,
                       .observer = first.observer,
-                      .lost_with = std::move(lost_with)});
+                      .lost_with = std::move(lost_with),
+                      .takes_back = takes_back});
 }
 
 // A further attempt brings only the first send. That is enough to learn the outcome of all.

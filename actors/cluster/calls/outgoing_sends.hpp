@@ -49,6 +49,7 @@ class outgoing_sends {
     batch_receiver receiver = {};  // of the latest attempt
     std::size_t unsettled = 0;  // sends that this member may have begun. No other one may get them.
     bool is_too_large = false;  // for a batch
+    bool is_taken_back = false;
     std::uint32_t losses = 0;
     std::uint32_t pauses = 0;
     error wait_reason = {};

@@ -102,11 +102,13 @@ send_order::receiver& send_order::receiver_for(std::uint64_t hash) {
   return target;
 }
 
+// A receiver gets no more than is left for the others. Senders that can wait leave a quarter to those that cannot.
 bool send_order::has_room(const receiver& target, detail::send_mode mode) const {
   const bool may_wait = mode == detail::send_mode::if_room;
-  const std::size_t divisor = may_wait ? 2 : 1;
-  return std::max(sends(), 2 * target.sends) < max_open_sends / divisor &&
-         std::max(bytes_, 2 * target.bytes) < max_bytes_ / divisor &&
+  const auto fits = [may_wait](std::size_t all, std::size_t own, std::size_t limit) {
+    return may_wait ? all + (2 * own) < limit / 4 * 3 : all + own < limit;
+  };
+  return fits(sends(), target.sends, max_open_sends) && fits(bytes_, target.bytes, max_bytes_) &&
          (!may_wait || target.sends < enough_sends);
 }
 
@@ -288,10 +290,11 @@ send_order::barrier* send_order::due_barrier(queue& own) {
 
 void send_order::advance(queue& own, step& current) {
   const bool has_group = fill_stream(own, current);
-  if (has_group || due_barrier(own) != nullptr)
-    return list_for_actor(own, own.held_calls > 0 ? &awaited_ : &ready_, current);
+  if (has_group && own.held_calls == 0)
+    return list_for_actor(own, &service_of(own.sends.front()).ready, current);
+  if (has_group || due_barrier(own) != nullptr) return list_for_actor(own, &awaited_, current);
   list_for_actor(own, nullptr, current);
-  if (!own.sends.empty() || !own.barriers.empty() || own.is_at_actor) return;
+  if (!own.sends.empty() || !own.barriers.empty() || own.at_actor != nullptr) return;
   receiver& target = *own.owner;
   target.queues.erase(own.self);
   forget_if_idle(target);
@@ -299,10 +302,14 @@ void send_order::advance(queue& own, step& current) {
 
 void send_order::list_for_actor(queue& own, list<queue*>* target, step& current) {
   if (own.listed_in == target) return;
-  if (own.listed_in != nullptr) own.listed_in->erase(own.place);
+  if (own.listed_in != nullptr) {
+    own.listed_in->erase(own.place);
+    --listed_;
+  }
   own.listed_in = target;
   if (target == nullptr) return;
   own.place = target->insert(target->end(), &own);
+  ++listed_;
   current.has_listed = true;
 }
 
@@ -310,11 +317,27 @@ void send_order::forget_if_idle(receiver& target) {
   if (target.queues.empty() && target.marks == 0) receivers_.erase(auto(target.hash));
 }
 
+send_order::service_groups& send_order::service_of(const entry& first) {
+  return services_[(first.kind ? first.kind->call : first.own_group->call).service()];
+}
+
+// The service with the fewest groups goes first.
+send_order::queue* send_order::next_for_actor(std::size_t max_groups) {
+  if (!awaited_.empty()) return awaited_.front();
+  const service_groups* next = nullptr;
+  for (const service_groups& each : services_ | std::views::values) {
+    if (!each.ready.empty() && (next == nullptr || each.under_way < next->under_way)) next = &each;
+  }
+  const bool may_go =
+      next != nullptr && (groups_ < max_groups || next->under_way <= max_groups / 16);
+  return may_go ? next->ready.front() : nullptr;
+}
+
 std::optional<send_order::work> send_order::take_work(std::size_t max_groups) {
   if (!has_work_.load(std::memory_order_acquire)) return std::nullopt;
   step current(*this, step::thread::of_actor);
-  while (!awaited_.empty() || (!ready_.empty() && groups_ < max_groups)) {
-    queue& own = *(awaited_.empty() ? ready_ : awaited_).front();
+  while (queue* const found = next_for_actor(max_groups)) {
+    queue& own = *found;
     list_for_actor(own, nullptr, current);
     std::optional<work> next;
     if (const barrier* const due = due_barrier(own)) {
@@ -332,10 +355,11 @@ std::optional<send_order::work> send_order::take_work(std::size_t max_groups) {
 }
 
 call_request send_order::take_group(queue& own) {
-  own.is_at_actor = true;
-  own.needs_actor = false;
-  ++groups_;
   entry& first = own.sends.front();
+  own.at_actor = &service_of(first);
+  own.needs_actor = false;
+  ++own.at_actor->under_way;
+  ++groups_;
   if (first.own_group) {
     call_request request = std::move(*std::exchange(first.own_group, nullptr));
     request.done = [this, &own, done = std::move(request.done)](wire::Reply&& reply) {
@@ -366,7 +390,7 @@ call_request send_order::take_group(queue& own) {
 
 void send_order::end_group(queue& own) {
   step current(*this, step::thread::of_actor);
-  own.is_at_actor = false;
+  --std::exchange(own.at_actor, nullptr)->under_way;
   --groups_;
   advance(own, current);
 }
@@ -391,7 +415,7 @@ void send_order::detach() {
   }
   for (queue* const own : all) {
     while (!own->sends.empty()) end(own->sends.begin(), stopped_links(), current);
-    own->is_at_actor = false;
+    if (own->at_actor != nullptr) --std::exchange(own->at_actor, nullptr)->under_way;
     advance(*own, current);
   }
   streams.swap(streams_);

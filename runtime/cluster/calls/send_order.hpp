@@ -89,7 +89,8 @@ class send_order : public std::enable_shared_from_this<send_order> {
   void add_group(call_request&& request);
   /// Precedes `outgoing_calls::start`. It sets `after_send` if the call must wait.
   void place(call_request& request, bool may_wait);
-  /// Beyond `max_groups` under way, it gives only those groups for which a call waits. Their handlers may wait for that.
+  /// Beyond `max_groups` under way, it gives only groups for which a call waits, since their handlers may wait for that, and
+  /// those of services that have few, since the others may wait for a service that is full.
   [[nodiscard]] std::optional<work> take_work(std::size_t max_groups);
   void tick(time_point now);
 
@@ -110,6 +111,7 @@ class send_order : public std::enable_shared_from_this<send_order> {
   struct queue;
   struct receiver;
   struct stream;
+  struct service_groups;
   class mark;
   class group;
   /// Holds the lock, and afterwards does what must not happen under it.
@@ -150,7 +152,7 @@ class send_order : public std::enable_shared_from_this<send_order> {
     std::size_t streamed_bytes = 0;
     bool rewinds = false;      // Some have left the stream without an end, so `next` is invalid.
     bool needs_actor = false;  // for its next group
-    bool is_at_actor = false;
+    service_groups* at_actor = nullptr;
 
     list<queue*>* listed_in = nullptr;
     list<queue*>::iterator place = {};
@@ -161,6 +163,10 @@ class send_order : public std::enable_shared_from_this<send_order> {
     std::size_t sends = 0;
     std::size_t bytes = 0;
     std::size_t marks = 0;  // that are no barriers
+  };
+  struct service_groups {
+    list<queue*> ready = {};  // They have a group for the actor, and hold no call.
+    std::size_t under_way = 0;
   };
   struct stream {
     stream_name name;
@@ -195,6 +201,8 @@ class send_order : public std::enable_shared_from_this<send_order> {
   [[nodiscard]] bool fill_stream(queue& own, step& current);
   void add_to_stream(queue& own, const send_routes::stream_route& route, step& current);
   [[nodiscard]] static barrier* due_barrier(queue& own);
+  [[nodiscard]] service_groups& service_of(const entry& first);
+  [[nodiscard]] queue* next_for_actor(std::size_t max_groups);
   void list_for_actor(queue& own, list<queue*>* target, step& current);
   void forget_if_idle(receiver& target);
   [[nodiscard]] call_request take_group(queue& own);
@@ -224,7 +232,8 @@ class send_order : public std::enable_shared_from_this<send_order> {
   std::size_t broken_streams_ = 0;
   time_point last_tick_;
   list<queue*> awaited_;  // They have work for the actor, and hold calls.
-  list<queue*> ready_;    // the others with such work
+  std::map<std::string, service_groups> services_;
+  std::size_t listed_ = 0;  // in all these lists
   std::size_t groups_ = 0;
   bool has_woken_ = false;
 };

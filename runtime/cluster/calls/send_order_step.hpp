@@ -33,8 +33,7 @@ class send_order::step {
         ends_sending || wakes || drops_node || !losses_.empty() ? order.node_ : nullptr;
     if (drops_node) order.node_.reset();
     order.receiver_count_.store(order.receivers_.size(), std::memory_order_release);
-    order.has_work_.store(order.has_woken_ || !order.awaited_.empty() || !order.ready_.empty(),
-                          std::memory_order_release);
+    order.has_work_.store(order.has_woken_ || order.listed_ > 0, std::memory_order_release);
     hold_.unlock();
     for (const loss& each : losses_) node->count_losses(each.service, each.reason, each.count);
     for (const flush& each : flushes_) each.way->flush_soon(each.is_alone, each.bytes);

@@ -69,7 +69,7 @@ void send_order::break_stream(stream& way, step& current) {
 
 // All sends that a queue has under way are in one stream, so none overtakes another.
 bool send_order::fill_stream(queue& own, step& current) {
-  if (own.is_at_actor || (own.rewinds && own.streamed > 0)) return false;
+  if (own.at_actor != nullptr || (own.rewinds && own.streamed > 0)) return false;
   if (std::exchange(own.rewinds, false)) own.next = own.sends.begin();
   while (own.next != own.sends.end() &&
          (own.barriers.empty() || own.next->serial < own.barriers.front().serial)) {
@@ -227,6 +227,9 @@ void send_order::tick(time_point now) {
   }
   std::erase_if(streams_,
                 [](const auto& named) { return !named.second.way && named.second.open.empty(); });
+  std::erase_if(services_, [](const auto& named) {
+    return named.second.ready.empty() && named.second.under_way == 0;
+  });
   broken_streams_ = static_cast<std::size_t>(
       std::ranges::count_if(streams_ | std::views::values, &stream::is_broken));
 }

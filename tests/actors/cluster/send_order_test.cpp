@@ -88,11 +88,13 @@ class the_order_of_sends : public testing::Test {
     call.set_key(key);
     return call;
   }
-  error try_send(const std::string& key, std::string payload) {
+  error try_send(const std::string& key, std::string payload,
+                 detail::send_mode mode = detail::send_mode::plain,
+                 const std::string& service = "service") {
     wire::Call call = call_to({});
+    call.set_service(service);
     call.set_one_way(true);
-    return order_->add(std::make_shared<const send_kind>(call), key, {std::move(payload)},
-                       detail::send_mode::plain);
+    return order_->add(std::make_shared<const send_kind>(call), key, {std::move(payload)}, mode);
   }
   /// The key of each is its first letter.
   void send(const payloads& all) {
@@ -220,6 +222,25 @@ TEST_F(the_order_of_sends, gives_no_further_send_to_a_peer_that_has_confirmed_to
   EXPECT_FALSE(order_->receive(1, too_many));
   EXPECT_EQ(link_->sent.size(), send_order::credit_sends);
   EXPECT_EQ(deliver(), (payloads{"a", "a"}));
+}
+
+TEST_F(the_order_of_sends, leaves_room_for_others_beside_receivers_that_take_all_they_can) {
+  while (!try_send("a", "x")) {
+  }
+  EXPECT_FALSE(try_send("idle", "x", detail::send_mode::if_room));
+  while (!try_send("b", "x")) {
+  }
+  EXPECT_EQ(order_->sends(), (max_open_sends / 4 * 3) + 1);
+  EXPECT_FALSE(try_send("idle", "x"));
+}
+
+TEST_F(the_order_of_sends, gives_the_actor_the_sends_to_a_service_although_another_has_all_places) {
+  close();
+  send({"a", "b", "c"});
+  const std::vector taken{order_->take_work(2), order_->take_work(2)};
+  EXPECT_FALSE(order_->take_work(2));
+  ASSERT_FALSE(try_send("a", "x", detail::send_mode::plain, "other"));
+  EXPECT_EQ(deliver(), payloads{"x"});
 }
 
 TEST_F(the_order_of_sends, bounds_and_counts_the_sends_to_a_peer_that_gives_no_credit) {
