@@ -14,16 +14,16 @@ from shared import print_rows
 from stored import STORED_WORKLOADS, start_stored
 from systems import NAMES, prepare
 
-# The most that Troupe may take.
+# The most that Troupe may take. A count depends on how many messages share a wake-up or a commit, so each has 5 % of room or more.
 LIMITS = {
     "calls": 21_000,
-    "calls_keys": 21_000,
+    "calls_keys": 22_000,
     "sends": 8_600,
     "sends_key": 8_000,
     "sends_keys": 13_000,
     "large": 6_500_000,
-    "stored_calls": 90_000,
-    "stored_outbox": 155_000,
+    "stored_calls": 88_000,
+    "stored_outbox": 145_000,
 }
 MESSAGES, LARGE_MESSAGES, ROUNDS = 4096, 16, 3
 SLOWDOWN = 30  # of the clock; the nodes still need their timers to join

@@ -66,10 +66,14 @@ class arrived_call final : public detail::remote_request,
   }
   [[nodiscard]] bool is_from_outbox() const override { return !call().identity().outbox().empty(); }
   [[nodiscard]] error take_response(const detail::any_value& response) const override {
-    result<std::string> encoded =
-        call().one_way() ? std::string() : cluster::encode(service_->codecs.response, response);
-    if (!encoded) return encoded.error();
-    payload_ = *std::move(encoded);
+    recycled<wire::Reply> reply = make_recycled<wire::Reply>(SIZE_MAX);
+    if (!call().one_way()) {
+      if (error problem =
+              append_encoded(service_->codecs.response, response.get(), *reply->mutable_payload()))
+        return problem;
+    }
+    reply.get_deleter().bytes = reply->payload().size();
+    success_ = std::move(reply);
     return {};
   }
 
@@ -99,17 +103,15 @@ class arrived_call final : public detail::remote_request,
 
   void end(const detail::any_result& response) {
     error problem = response ? error() : response.error();
-    if (!problem && !payload_) problem = take_response(*response);
+    if (!problem && !success_) problem = take_response(*response);
     if (has_ended_) {
       if (problem) service_->client->losses()->count(problem);
       return;
     }
     if (problem && service_->all_keys && !holds_stored_key() && has_lost_receiver(problem))
       return finish(misrouted(std::move(problem.text)));
-    const auto reply =
-        make_recycled<wire::Reply>(problem || !payload_ ? SIZE_MAX : payload_->size());
+    const auto reply = problem ? make_recycled<wire::Reply>(SIZE_MAX) : std::move(success_);
     if (problem) *reply = failure(problem);
-    if (!problem && payload_) reply->set_payload(*std::move(payload_));
     if (attributes_ && attributes_->receipt) reply->set_version(attributes_->receipt->version);
     finish(std::move(*reply));
   }
@@ -126,7 +128,7 @@ class arrived_call final : public detail::remote_request,
   detail::any_value content_;
   detail::shared_attributes attributes_;
   mutable reply_callback done_;
-  mutable std::optional<std::string> payload_;
+  mutable recycled<wire::Reply> success_;
   mutable std::atomic<bool> has_ended_ = false;
 };
 

@@ -160,13 +160,14 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
                      response_callback done, destination chosen,
                      const std::shared_ptr<const spilled_call>& spilled,
                      error local_rejection = {}) {
-  auto payload = encode(target->codecs.request, request.content);
-  if (!payload)
-    return deliver_reply(*target, {}, detail::not_run(payload.error()), spilled.get(),
-                         std::move(done));
-  using extra = resilience::retry_budget::extra;
-  recycled<call_request> owned = make_recycled<call_request>(payload->size() + key.size());
+  recycled<call_request> owned = make_recycled<call_request>(SIZE_MAX);
   call_request& sent = *owned;
+  std::string& payload = *sent.call.mutable_payload();
+  if (error problem = append_encoded(target->codecs.request, request.content.get(), payload))
+    return deliver_reply(*target, {}, detail::not_run(std::move(problem)), spilled.get(),
+                         std::move(done));
+  owned.get_deleter().bytes = payload.size() + key.size();
+  using extra = resilience::retry_budget::extra;
   sent.deadline = request.deadline;
   if (!is_streamed(request)) sent.hedge_after = target->calls.hedge_after;
   if (target->calls.hedges_as_retries) sent.hedge_budget = extra::retry;
@@ -181,7 +182,6 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
   wire::Call& call = sent.call;
   fill_call(call, *target, key, request);
   const auto awaiting = link_to_awaiting_key(call);
-  call.set_payload(*std::move(payload));
   auto spans = hop_spans::start(target->hub->traces(), request.trace, call);
   // The attributes may hold what forwards a cancellation.
   sent.done = [target, spans, awaiting, spilled, attributes = request.attributes, id = request.id,

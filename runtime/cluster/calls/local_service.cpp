@@ -118,17 +118,22 @@ result<std::string> encode(const detail::codec& type, const any_value& value) {
   return encode(type, value.get());
 }
 
+error append_encoded(const detail::codec& type, const void* value, std::string& bytes) try {
+  type.append(value, bytes);
+  return {};
+} catch (...) {
+  return conversion_error("to_proto threw: ", text_of(std::current_exception()));
+}
+
 // Most messages then take one allocation, although their parts are written one by one.
-result<std::string> encode(const detail::codec& type, const void* value) try {
+result<std::string> encode(const detail::codec& type, const void* value) {
   thread_local std::string scratch;
   std::string bytes = std::exchange(scratch, {});  // A conversion may send.
   bytes.clear();
-  type.append(value, bytes);
+  if (error problem = append_encoded(type, value, bytes)) return problem;
   if (bytes.capacity() > max_recycled_bytes) return bytes;
   scratch.swap(bytes);
   return scratch;
-} catch (...) {
-  return conversion_error("to_proto threw: ", text_of(std::current_exception()));
 }
 
 any_result decode(const detail::codec& type, std::string_view bytes) try {

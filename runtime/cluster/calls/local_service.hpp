@@ -113,6 +113,9 @@ struct local_service {
 /// Return the error of a conversion that the program has written, instead of its exception.
 [[nodiscard]] result<std::string> encode(const detail::codec& type, const detail::any_value& value);
 [[nodiscard]] result<std::string> encode(const detail::codec& type, const void* value);
+/// For the payload of a recycled frame, which has its memory already.
+[[nodiscard]] error append_encoded(const detail::codec& type, const void* value,
+                                   std::string& bytes);
 [[nodiscard]] detail::any_result decode(const detail::codec& type, std::string_view bytes);
 
 /// The supervised worker behind a singleton. It has the program's worker while the node has the lease.
