@@ -356,7 +356,8 @@ TEST_F(pending_work_of_keys, a_commit_leaves_out_the_rows_that_it_does_not_chang
   });
   using names = std::vector<std::string>;
   const auto written = [this] {
-    return *cluster_->handle("n1").store().select<std::string>("SELECT name FROM written");
+    return *cluster_->handle("n1").store().select<std::string>(
+        "SELECT name FROM written ORDER BY name");
   };
   ask("keys", "a", "x");
   EXPECT_EQ(written(), (names{"requests", "state"}));

@@ -63,6 +63,8 @@ TEST(a_trace_of_quick_sends, has_each_span_if_its_last_handler_fails) {
   };
   // A quiet node keeps each trace from its start.
   for (int round = 0; round < 2000; ++round) std::ignore = pass(1, false);
+  // This puts off the next collection, which would drop the timed hops so far with their root.
+  std::ignore = host.find_module<tracing_handle>().export_json(1ms);
   const trace_id failed = pass(hops, true);
   const std::string spans = host.find_module<tracing_handle>().export_json(1h);
   EXPECT_EQ(count_of(to_string(failed), spans), 2U * (hops + 1));
