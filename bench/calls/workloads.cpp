@@ -2,6 +2,7 @@
 // `remote` makes as many with 64 callers, and `pipeline` passes as many items.
 // Callgrind counts from the end of a warm-up. See instructions.py.
 
+#include <troupe/actors.hpp>
 #include <troupe/cluster.hpp>
 #include <troupe/module.hpp>
 #include <troupe/pipeline.hpp>
@@ -144,12 +145,13 @@ std::function<void(int)> prepare(node& host, std::string_view name) {
 }
 
 /// One of two entities with `save` that send a number of hops to each other.
-struct reading_relay {
+struct member_relay {
   service<count_message, success> other;
   std::latch* const* running;
   count_message hops = {};
 
-  void operator()(const count_message& left) const {
+  void operator()(const count_message& left) {
+    hops.set_value(hops.value() + 1);
     if (left.value() == 0) return (*running)->count_down();
     count_message next;
     next.set_value(left.value() - 1);
@@ -159,21 +161,43 @@ struct reading_relay {
   void restore(const count_message& saved) { hops = saved; }
 };
 
-struct writing_relay : reading_relay {
-  void operator()(const count_message& left) {
-    hops.set_value(hops.value() + 1);
-    reading_relay::operator()(left);
+/// Like `member_relay`, but its hops only read the state that an earlier message has set.
+struct reading_relay {
+  using requests = one_of<google::protobuf::StringValue, google::protobuf::BoolValue, count_message,
+                          google::protobuf::Int32Value, google::protobuf::DoubleValue>;
+
+  void operator()(const count_message& left) const {
+    if (left.value() == 0) return (*running)->count_down();
+    count_message next;
+    next.set_value(left.value() - state.value());
+    if (const error problem = other.send(std::move(next))) fail(problem.text);
   }
+  void operator()(const google::protobuf::BoolValue& /*start*/) { state.set_value(1); }
+  void operator()(const google::protobuf::StringValue& /*unused*/) {}
+  void operator()(const google::protobuf::Int32Value& /*unused*/) {}
+  void operator()(const google::protobuf::DoubleValue& /*unused*/) {}
+  [[nodiscard]] count_message save() const { return state; }
+  void restore(const count_message& saved) { state = saved; }
+
+  actor_ref<reading_relay> other;
+  std::latch* const* running;
+  count_message state = {};
 };
 
 template <class Relay>
 [[noreturn]] void count_sends_on_member(const options& settings, int count) {
   cluster_node host(settings);
   std::latch* running = nullptr;
-  cluster_service<count_message, success> relays;
+  decltype(host.add_keyed<Relay>("relays")) relays;
   relays = host.add_keyed<Relay>("relays", {}, [&](const std::string& key) {
-    return Relay{reading_relay{relays.for_key(std::to_string(std::stoi(key) ^ 1)), &running}};
+    return Relay{relays.for_key(std::to_string(std::stoi(key) ^ 1)), &running};
   });
+  if constexpr (std::same_as<Relay, reading_relay>) {
+    for (int key = 0; key < 2 * client_count; ++key) {
+      if (!relays.for_key(std::to_string(key)).call(google::protobuf::BoolValue(), request_timeout))
+        fail("a relay has not begun");
+    }
+  }
   const auto pass_tokens = [&](int hops) {
     std::latch tokens(client_count);
     running = &tokens;
@@ -269,7 +293,7 @@ struct member_caller {
   settings.node.scheduler_threads = 1;
   settings.store.file = "store.sqlite";
   if (name == "key") count_key_calls(settings, count);
-  if (name == "send_on_member") count_sends_on_member<writing_relay>(settings, count);
+  if (name == "send_on_member") count_sends_on_member<member_relay>(settings, count);
   if (name == "read_on_member") count_sends_on_member<reading_relay>(settings, count);
   if (name == "call_on_member") count_calls_on_member(settings, count);
   if (name == "remote") count_remote_calls(settings, count);
