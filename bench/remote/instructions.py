@@ -14,7 +14,7 @@ from shared import print_rows
 from stored import STORED_WORKLOADS, start_stored
 from systems import NAMES, prepare
 
-# The most that Troupe may take. A count depends on how many messages share a wake-up or a commit, so each has 5 % of room or more.
+# The most that Troupe may take. A count depends on how many messages share a wake-up or a commit, so each leaves 5 %.
 LIMITS = {
     "calls": 21_000,
     "calls_keys": 22_000,
@@ -44,7 +44,8 @@ def instructions_in(profile: Path) -> int:
     return int(total[1])
 
 
-def count_workload(name: str, run: Callable[[int], object], processes: list[Process], folder: Path, kept: Path | None) -> float:
+def count_workload(name: str, run: Callable[[int], object], processes: list[Process], folder: Path,
+                   kept: Path | None) -> float:
     """Returns the median of the rounds, and keeps the profiles of the last."""
     messages = LARGE_MESSAGES if name in WORKLOADS and WORKLOADS[name].payload_bytes == LARGE_BYTES else MESSAGES
     run(messages // 4)
@@ -104,7 +105,8 @@ def check_instructions(names: list[str], systems: list[str], programs: Path, fol
     except RunError as error:
         sys.exit(f"remote: {error}")
     rows = [[f"`{name}`: {WORKLOADS[name].title if name in remote else STORED_WORKLOADS[name][1]}", f"{count:,.0f}",
-             f"{caf[name]:,.0f}" if name in caf else "", f"{'within' if count <= LIMITS[name] else 'ABOVE'} {LIMITS[name]:,}"]
+             f"{caf[name]:,.0f}" if name in caf else "",
+             f"{'within' if count <= LIMITS[name] else 'ABOVE'} {LIMITS[name]:,}"]
             for name, count in troupe.items()]
     print_rows(["instructions for one message", "Troupe", "CAF", "limit"], rows)
     return all(count <= LIMITS[name] for name, count in troupe.items())

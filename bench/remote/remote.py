@@ -172,7 +172,8 @@ def main() -> int:
                              "and fails if one of Troupe is above its limit")
     parser.add_argument("--profiles", type=Path, metavar="FOLDER", help="keeps the files of callgrind")
     parser.add_argument("--programs", type=Path, metavar="FOLDER", default=ROOT / "build/release/bin",
-                        help="the folder of remote-troupe, remote-stored and remote-caf; counting needs ../lib/libslow_clock.so")
+                        help="the folder of remote-troupe, remote-stored and remote-caf; "
+                             "counting needs ../lib/libslow_clock.so")
     arguments = parser.parse_args()
     names = list(dict.fromkeys(arguments.workloads or (list(LIMITS) if arguments.instructions else all_names)))
     if arguments.instructions:

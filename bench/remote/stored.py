@@ -39,7 +39,8 @@ def print_stored(names: list[str], programs: Path, rounds: int) -> None:
             processor_start, start = process.processor_seconds(), time.monotonic()
             (requests,) = process.query(STORED_WORKLOADS[name][0], MESSAGES)
             rate = MESSAGES / (time.monotonic() - start)
-            results[name].append((rate, (process.processor_seconds() - processor_start) / MESSAGES * 1e6, requests / MESSAGES))
+            processor_us = (process.processor_seconds() - processor_start) / MESSAGES * 1e6
+            results[name].append((rate, processor_us, requests / MESSAGES))
             print(f"remote: {name}: {rate:,.0f}/s", file=sys.stderr)
     medians = {name: [median(column) for column in zip(*measured)] for name, measured in results.items()}
     print_rows(["stored on SQLite", "rate", "processor time", "commits for one message"],

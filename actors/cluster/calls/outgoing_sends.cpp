@@ -62,6 +62,15 @@ void add_confirmations(wire::SendBatch& batch, std::vector<std::uint64_t>& confi
     batch.add_confirmed(confirmed.back());
 }
 
+/// `first_sequence` is that of the first send of the queue.
+void mark_as_lost(send_queue& sends, std::size_t begin, std::size_t end,
+                  std::uint64_t first_sequence) {
+  for (std::size_t index = begin; index < end; ++index) {
+    sends[index].was_lost = true;
+    sends[index].sequence = first_sequence + index;
+  }
+}
+
 void end_spans(const send_queue& sends, std::size_t count, const wire::Reply& reply,
                time_point now) {
   for (std::size_t index = 0; index < count; ++index) {
@@ -142,9 +151,13 @@ void outgoing_sends::attempt(position open) {
       lost.was_lost = true;
     open->loser = current.receiver;
   }
+  send_first(open, current);
+}
+
+void outgoing_sends::send_first(position open, turn& current) {
   if (open->sends.front().was_lost) return send_alone(open, current);
   if (current.unsettled == 0) {
-    std::optional<batch_receiver> receiver = batch_receiver_for(call);
+    std::optional<batch_receiver> receiver = batch_receiver_for(open->request.call);
     if (!receiver || current.is_too_large ||
         (receiver->is_stored && std::min(open->window, open->sends.size()) == 1))
       return send_alone(open, current);
@@ -244,12 +257,11 @@ void outgoing_sends::receive_from_store(position open, std::uint64_t first, std:
   const bool may_have_run = is_valid
                                 ? failed.commit_unknown() || problem.code == errc::deadline_exceeded
                                 : !reply.not_run();
-  for (std::size_t index = succeeded; may_have_run && index < count; ++index) {
-    open->sends[index].was_lost = true;
-    open->sends[index].sequence = first + index;
+  if (may_have_run) {
+    mark_as_lost(open->sends, succeeded, count, first);
+    parts_.context.count(event::retry);
   }
   open->loser = open->current.value().receiver;
-  if (may_have_run) parts_.context.count(event::retry);
   if (is_valid && open->loser.member != parts_.members.self().name())
     parts_.context.count(event::call_sent, tried - 1);
   const bool stays = !is_valid || (problem && (comes_again(failed) || failed.commit_unknown()));

@@ -67,6 +67,7 @@ class outgoing_sends {
   [[nodiscard]] std::optional<batch_receiver> batch_receiver_for(const wire::Call& call) const;
   [[nodiscard]] bool is_still_served(const turn& current, const std::string& service) const;
   void attempt(position open);
+  void send_first(position open, turn& current);
   void send_alone(position open, turn& current);
   void send_batch(position open, turn& current);
   void receive(position open, turn& current, std::size_t count, const wire::Reply& reply);

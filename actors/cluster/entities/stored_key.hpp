@@ -87,10 +87,10 @@ struct stored_key {
 
   // One request to the store runs at a time, and what ends meanwhile shares the next.
   key_commit::need running = key_commit::need::nothing;  // `fence` stands for any read.
-  key_commit next = {};
-  time_point last_turn = {};
-  bool has_quick_turns = false;  // These two are for `key_commits::gathers`.
+  bool has_quick_turns = false;  // These three are for `key_commits::gathers`.
   bool awaits_wake = false;
+  time_point last_turn = {};
+  key_commit next = {};
   std::optional<row_read> read = {};  // of an order; it goes first
 
   std::optional<due_timer> due = {};

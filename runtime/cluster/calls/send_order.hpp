@@ -199,6 +199,8 @@ class send_order : public std::enable_shared_from_this<send_order> {
   void advance(queue& own, step& current);
   /// Returns whether the next sends are for the actor.
   [[nodiscard]] bool fill_stream(queue& own, step& current);
+  /// Null if no stream takes that send.
+  [[nodiscard]] const send_routes::stream_route* route_of_next(const queue& own) const;
   void add_to_stream(queue& own, const send_routes::stream_route& route, step& current);
   [[nodiscard]] static barrier* due_barrier(queue& own);
   [[nodiscard]] service_groups& service_of(const entry& first);
@@ -212,7 +214,6 @@ class send_order : public std::enable_shared_from_this<send_order> {
   /// The send waits again.
   void take_back(stream& way, std::uint64_t number, bool needs_actor, step& current);
   void break_stream(stream& way, step& current);
-  [[nodiscard]] bool takes_send(const send_link& way, std::size_t bytes) const;
   static void leave_stream(entry& left);
   void lose_all(stream& way, const error& reason, bool has_lost_process, step& current);
 

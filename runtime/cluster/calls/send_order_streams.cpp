@@ -53,10 +53,15 @@ void for_each_number(const range_list& ranges, const Function& function) {
 
 }  // namespace
 
-bool send_order::takes_send(const send_link& way, std::size_t bytes) const {
-  if (!way.takes_send(bytes)) return false;
-  const auto found = broken_streams_ == 0 ? streams_.end() : streams_.find(way.own_stream().id);
-  return found == streams_.end() || !found->second.is_broken;
+const send_routes::stream_route* send_order::route_of_next(const queue& own) const {
+  const entry& next = *own.next;
+  const bool may_stream = routes_ && !own.needs_actor && own.owner->marks == 0 && next.kind &&
+                          next.kind->fits_stream && !next.send.was_lost;
+  const auto* const route = may_stream ? routes_->find_stream(next.kind->call, next.key) : nullptr;
+  if (route == nullptr || !route->way->takes_send(next.bytes)) return nullptr;
+  const auto found =
+      broken_streams_ == 0 ? streams_.end() : streams_.find(route->way->own_stream().id);
+  return found != streams_.end() && found->second.is_broken ? nullptr : route;
 }
 
 void send_order::break_stream(stream& way, step& current) {
@@ -74,12 +79,8 @@ bool send_order::fill_stream(queue& own, step& current) {
   while (own.next != own.sends.end() &&
          (own.barriers.empty() || own.next->serial < own.barriers.front().serial)) {
     if (own.streamed == credit_sends || own.streamed_bytes >= credit_bytes) return false;
-    const entry& next = *own.next;
-    const bool may_stream = routes_ && !own.needs_actor && own.owner->marks == 0 && next.kind &&
-                            next.kind->fits_stream && !next.send.was_lost;
-    const auto* const route =
-        may_stream ? routes_->find_stream(next.kind->call, next.key) : nullptr;
-    if (route == nullptr || !takes_send(*route->way, next.bytes)) return own.streamed == 0;
+    const send_routes::stream_route* const route = route_of_next(own);
+    if (route == nullptr) return own.streamed == 0;
     if (own.streamed > 0 && own.way->way != route->way) return false;
     add_to_stream(own, *route, current);
   }

@@ -172,15 +172,15 @@ class stream_server::service_rows : public std::enable_shared_from_this<service_
         hub_->desired()->draining)
       return finish(next, 0, std::nullopt);
     const sends_in_common& common = frame.common_of(next.first);
-    begin_sends(
-        {.common = {next.frame, &common},
-         .columns = &frame.sends.columns(),
-         .first = next.first,
-         .end = next.end,
-         .last_start = hub_->now() + incoming_sends::max_batch_time},
-        [self = shared_from_this(), &next](int succeeded, std::optional<wire::Reply> failed) {
-          self->finish(next, succeeded, failed);
-        });
+    begin_sends({.common = {next.frame, &common},
+                 .columns = &frame.sends.columns(),
+                 .first = next.first,
+                 .end = next.end,
+                 .last_start = hub_->now() + incoming_sends::max_batch_time},
+                [self = shared_from_this(), &next](int succeeded,
+                                                   const std::optional<wire::Reply>& failed) {
+                  self->finish(next, succeeded, failed);
+                });
   }
 
   void finish(row& ended, int succeeded, const std::optional<wire::Reply>& failed) {

@@ -135,12 +135,13 @@ bool link::read_frame(link_work& work) {
   if (is_closed_) return false;
   result<std::optional<link_stream::frame_bytes>> next = stream_.next();
   if (next && !*next) return false;
+  error problem = next ? error() : next.error();
   link_stream::frame_bytes bytes =
       next ? (*std::move(next)).value_or({}) : link_stream::frame_bytes();
   const std::size_t size = bytes.size();
   if (size <= max_recycled_bytes) add_spare_message(frame, bytes.head);
   if (size > max_recycled_bytes) hold.unlock();  // Senders need not wait for it.
-  const error problem = next ? link_stream::parse(std::move(bytes), frame) : next.error();
+  if (!problem) problem = link_stream::parse(std::move(bytes), frame);
   if (!hold) hold.lock();
   if (problem) {
     has_ended_ = true;

@@ -10,6 +10,13 @@ constexpr duration min_time_between_searches = std::chrono::milliseconds(5);
 
 bool is_greeting(const wire::Frame& frame) { return frame.has_hello() || frame.has_welcome(); }
 
+/// For a frame that its link has not dispatched.
+std::optional<link::ending> reason_to_end(link& source, const wire::Frame& frame) {
+  if (is_greeting(frame)) return source.verify(frame);
+  if ((!frame.has_sends() && !frame.has_outcomes()) || source.peer().empty()) return std::nullopt;
+  return link::ending{rejection::malformed, "it breaks the rules of the stream of sends"};
+}
+
 std::uint64_t take_count(std::atomic<std::uint64_t>& count) {
   return count.load(std::memory_order_relaxed) == 0 ? 0 : count.exchange(0);
 }
@@ -124,12 +131,8 @@ void link_set::read(connection_id id) {
   for (wire::Frame& frame : input.frames) {
     if (!links_.contains(id)) break;
     if (source->dispatch(frame, work)) continue;
-    if (const auto objection = is_greeting(frame) ? source->verify(frame) : std::nullopt) {
+    if (const std::optional<link::ending> objection = reason_to_end(*source, frame)) {
       end(id, *objection);
-      break;
-    }
-    if ((frame.has_sends() || frame.has_outcomes()) && !source->peer().empty()) {
-      end(id, {rejection::malformed, "it breaks the rules of the stream of sends"});
       break;
     }
     if (frame.has_reply()) adopt(id, frame.reply().id());
