@@ -325,10 +325,10 @@ TEST(forwarding_headers, name_the_node_and_say_whether_it_is_partitioned) {
   discovery_backend backend;
   backend.settings = [] { return std::make_shared<options>(); };
   const auto others = share_discovery(node, node, backend);
-  const auto& view = node.find_module<cluster::cluster_module>().hub()->view;
-  view->set({.self = "alpha"});
+  const auto& hub = node.find_module<cluster::cluster_module>().hub();
+  hub->publish({.self = "alpha"}, *hub->clock()->get(), {});
   EXPECT_EQ(others.headers(), (http_fields{{"Troupe-Node", "alpha"}}));
-  view->set({.self = "alpha", .partitioned = true});
+  hub->publish({.self = "alpha", .partitioned = true}, *hub->clock()->get(), {});
   EXPECT_EQ(others.headers(),
             (http_fields{{"Troupe-Node", "alpha"}, {"Troupe-Cluster", "partitioned"}}));
 }
