@@ -339,11 +339,11 @@ TEST_F(operated_keys, a_read_and_a_change_leave_the_fields_of_another_release_in
   EXPECT_EQ(saved_diary(), "\n\2xy\x10\7");
 }
 
-TEST_F(operated_keys, a_new_key_that_is_read_is_stored_unless_its_state_is_empty) {
+TEST_F(operated_keys, a_new_key_that_is_only_read_is_not_stored) {
   for (const std::string key : {"1a", "2a", "3b", "4"})
     EXPECT_EQ(ask("tickets", key), key.substr(1));
   EXPECT_EQ(sql("SELECT lease FROM troupe_values WHERE key = 'state' ORDER BY 1"),
-            (store::sql_rows{{"tickets:1a"}, {"tickets:2a"}, {"tickets:3b"}}));
+            store::sql_rows());
 }
 
 TEST_F(operated_keys, a_field_of_another_wire_type_fails_its_key_and_sends_to_it_wait) {

@@ -3,6 +3,8 @@
 #include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/struct.pb.h>
 
+#include <stdexcept>
+
 #include "chaos/kit/service_world.hpp"
 #include "messages/cluster.pb.h"
 #include "tests/chaos/outbox/outbox_fixture.hpp"
@@ -22,7 +24,7 @@ struct dated {
     return *state;
   }
   [[nodiscard]] note save() const {
-    if (!state) std::terminate();  // An exception would pass for a state that is not ready.
+    if (!state) throw std::logic_error("it has no state yet");
     return *state;
   }
   void restore(const note& saved) {
@@ -70,15 +72,17 @@ class states_of_releases : public outbox_fixture {
   bool knows_versions_ = true;
 };
 
-TEST_F(states_of_releases, the_state_from_a_constructor_is_kept_for_each_key) {
+TEST_F(states_of_releases, the_state_from_a_constructor_is_not_kept_for_a_key_that_is_only_read) {
   for (const char* key : {"new1", "new2", "new3"}) EXPECT_EQ(ask("days", key), "monday");
   today_ = "friday";
   restart();
-  for (const char* key : {"new1", "new2", "new3"}) EXPECT_EQ(ask("days", key), "monday");
+  for (const char* key : {"new1", "new2", "new3"}) EXPECT_EQ(ask("days", key), "friday");
 }
 
-TEST_F(states_of_releases, a_new_key_is_not_saved_before_its_first_request) {
+TEST_F(states_of_releases, a_new_key_that_cannot_save_before_its_first_request_is_kept) {
   EXPECT_EQ(ask("days", "lazy"), "?");
+  restart();
+  EXPECT_EQ(ask("days", "lazy"), "monday");
 }
 
 TEST_F(states_of_releases, what_restore_has_completed_is_kept) {

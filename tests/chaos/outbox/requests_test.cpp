@@ -306,7 +306,7 @@ TEST_F(accepted_requests, an_outbox_and_timers_need_no_option_and_no_bound_turns
   EXPECT_EQ(ask("diaries", "d"), "rung");
   for (const keyed_options& wrong :
        {keyed_options{.max_timers = 0}, keyed_options{.recovery = stored, .max_outbox = 0},
-        keyed_options{.max_outbox = 1}, keyed_options{.max_remembered_bytes = 1}})
+        keyed_options{.max_outbox = 1}, keyed_options{.max_remembered_bytes = 0}})
     EXPECT_THROW(cluster_->handle("n1").add_keyed<diary>("wrong", wrong), std::invalid_argument);
 }
 

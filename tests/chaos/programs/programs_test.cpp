@@ -19,8 +19,9 @@ std::set<std::string> all_drawn_features() {
   std::set<std::string> features;
   for (std::uint64_t seed = 1; seed <= 5000; ++seed)
     features.merge(features_of(draw_program(seed)));
-  for (const std::uint64_t first : {first_with_families, first_with_commit_options,
-                                    first_with_idempotence, first_with_ledgers}) {
+  for (const std::uint64_t first :
+       {first_with_families, first_with_commit_options, first_with_idempotence, first_with_ledgers,
+        first_with_large_requests}) {
     for (std::uint64_t seed = first; seed < first + 100; ++seed)
       features.merge(features_of(draw_program(seed)));
   }
