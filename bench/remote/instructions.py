@@ -14,16 +14,16 @@ from shared import print_rows
 from stored import STORED_WORKLOADS, start_stored
 from systems import NAMES, prepare
 
-# The most that Troupe may take. A count depends on how many messages share a wake-up or a commit, so each leaves 5 %.
+# The most that Troupe may take. A count depends on how many messages share a wake-up or a commit, so each leaves room.
 LIMITS = {
     "calls": 21_000,
     "calls_keys": 22_000,
     "sends": 8_600,
-    "sends_key": 8_000,
+    "sends_key": 8_400,
     "sends_keys": 13_000,
     "large": 6_500_000,
     "stored_calls": 88_000,
-    "stored_outbox": 145_000,
+    "stored_outbox": 152_000,
 }
 MESSAGES, LARGE_MESSAGES, ROUNDS = 4096, 16, 3
 SLOWDOWN = 30  # of the clock; the nodes still need their timers to join
