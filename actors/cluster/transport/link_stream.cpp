@@ -59,9 +59,9 @@ struct frame_head {
 std::optional<frame_head> head_of(std::string_view bytes) {
   using google::protobuf::internal::WireFormatLite;
   const bool is_call = link_stream::has_field(bytes, wire::Frame::kCallFieldNumber);
-  if (!is_call && !link_stream::has_field(bytes, wire::Frame::kReplyFieldNumber)) return {};
-  const std::uint32_t payload_tag = tag_of(is_call ? int{wire::Call::kPayloadFieldNumber}
-                                                   : int{wire::Reply::kPayloadFieldNumber});
+  const int field = is_call ? wire::Frame::kCallFieldNumber : wire::Frame::kReplyFieldNumber;
+  if (!link_stream::has_field(bytes, field)) return {};
+  const std::uint32_t payload_tag = tag_of(payload_field_of(field));
   google::protobuf::io::CodedInputStream input(as_bytes(bytes).data(),
                                                static_cast<int>(bytes.size()));
   const auto position = [&] { return static_cast<std::size_t>(input.CurrentPosition()); };
