@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <map>
@@ -207,22 +208,25 @@ TEST_F(many_sends, that_only_read_a_stored_entity_run_once_although_their_reply_
   expect_counts(3);
 }
 
+// The nodes send while they join, so no entity has an owner yet.
 TEST(a_send_that_has_waited_for_its_receiver, outlasts_the_end_of_its_link) {
   simulation world{simulation_options()};
-  cluster_simulation cluster{world, 3, [](group& /*node*/, cluster_handle& members) {
-                               members.add_keyed<ladder>("memory");
-                             }};
+  int sent = 0;
+  const auto start = [&sent](group& /*node*/, cluster_handle& members) {
+    const auto keys = members.add_keyed<ladder>("memory");
+    for (int index = 0; index < 6; ++index)
+      EXPECT_FALSE(keys.for_key(std::to_string(++sent)).send(text_of("slow")));
+  };
+  const cluster_simulation cluster{world, 3, start};
   world.inject("loss", "target: '*/link/*', share: 100%, from: 10s, lasts: 3500ms");
-  const auto keys = cluster.keys_of<ladder>("n1", "memory");
-  for (const char* name : {"a", "b", "c", "d", "e", "f"})
-    ASSERT_FALSE(keys.for_key(name).send(text_of("slow")));
-  std::string metrics;
-  world.require("the metrics were read", [&] {
-    metrics = world.request("n1", {.path = "/metrics"})->body;
-    return true;
+  world.require("no send is lost", [&] {
+    return std::ranges::none_of(std::array{"n1", "n2", "n3"}, [&](const char* node) {
+      return world.request(node, {.path = "/metrics"})
+          ->body.contains("troupe_lost_messages_total{");
+    });
   });
   EXPECT_EQ(world.run(60s).violations, std::vector<std::string>());
-  EXPECT_FALSE(metrics.contains("troupe_lost_messages_total{"));
+  EXPECT_EQ(sent, 18);
 }
 
 TEST_F(many_sends, and_calls_share_the_commits_of_a_stored_entity_on_a_quick_disk) {
