@@ -118,9 +118,6 @@ class sqlite_connection final : public sql_connection {
   }
 
   void execute_script(const std::string& statements) override try {
-    // Each group of writes has these two, so they stay compiled.
-    if (statements == "BEGIN IMMEDIATE" || statements == "COMMIT")
-      return for_each_row(statements, {}, {});
     database_.exec(statements);
   } catch (const SQLite::Exception& failure) {
     throw_for(failure, database_.getFilename());

@@ -76,10 +76,14 @@ class sql_connection : public interface {
   /// Only one such transaction runs at a time in the whole database. If `work` throws, the connection
   /// must be closed, which rolls it back.
   void exclusive_transaction(const std::function<void()>& work) {
+    if (language() == dialect::sqlite) {  // It keeps these statements compiled, unlike a script.
+      execute("BEGIN IMMEDIATE", {});
+      work();
+      execute("COMMIT", {});
+      return;
+    }
     // The number of the lock is "troupe" in ASCII.
-    execute_script(language() == dialect::sqlite
-                       ? "BEGIN IMMEDIATE"
-                       : "BEGIN; SELECT pg_advisory_xact_lock(128034845061221)");
+    execute_script("BEGIN; SELECT pg_advisory_xact_lock(128034845061221)");
     work();
     execute_script("COMMIT");
   }
