@@ -13,6 +13,7 @@
 #include <ranges>
 #include <sstream>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -206,6 +207,32 @@ TEST_F(many_sends, that_only_read_a_stored_entity_run_once_although_their_reply_
   EXPECT_EQ(play(30s), 0);
   EXPECT_EQ(ladder::seen, std::vector(10, 2));
   expect_counts(3);
+}
+
+TEST(a_send_that_only_reads_a_stored_entity, keeps_its_effect_although_the_store_is_away) {
+  struct relay {
+    using requests = one_of<number, query>;
+    void operator()(const number& next) { count = next; }
+    void operator()(const query& /*request*/) const { std::ignore = target.send(noted_query()); }
+    [[nodiscard]] number save() const { return count; }
+    void restore(const number& saved) { count = saved; }
+    actor_ref<ladder> target;
+    number count = {};
+  };
+  ladder::seen.clear();
+  simulation world{simulation_options()};
+  const auto start = [](group& /*node*/, cluster_handle& members) {
+    const actor_ref<ladder> target = members.add_keyed<ladder>("memory").for_key("a");
+    members.add_keyed<relay>("relays", {.recovery = key_recovery::store},
+                             [target](const std::string& /*key*/) { return relay{target}; });
+  };
+  cluster_simulation cluster{world, 1, start};
+  world.inject("store_stall", "from: 2s, lasts: 8s");
+  const auto entity = cluster.keys_of<relay>("n1", "relays").for_key("a");
+  world.at(1s, [&] { entity.send(number_of(1)); });
+  world.at(2001ms, [&] { entity.send(query()); });
+  EXPECT_EQ(world.run(30s).violations, std::vector<std::string>());
+  EXPECT_EQ(ladder::seen.size(), 1U);
 }
 
 // The nodes send while they join, so no entity has an owner yet.

@@ -238,10 +238,8 @@ void key_commits::accept(const key_ptr& key, const request_ptr& request, wire::R
   if (!event_name.empty())
     context.log.warn(event_name, {{"service", keys_.service()}, {"reason", problem.text}});
   if (state.output) key->next.outputs.push_back(std::move(state.output));
-  if (is_read) {
-    record_unwritten_send(claim, *request, reply, context);
-    return add(*key, need::fence, request, std::move(reply));
-  }
+  request->has_only_read = is_read;
+  if (is_read) return add(*key, need::fence, request, std::move(reply));
   const bool must_write =
       has_caller(*request, problem, context.now) ? !reply.not_run() : claim.outbox.has_changes();
   if (!has_state && !must_write) return stored_keys::answer(*key, request, std::move(reply));
@@ -368,7 +366,12 @@ void key_commits::fail(const key_ptr& key, key_commit& failed, const error& prob
   answer_all(*key, failed);
 }
 
+// A read whose claim was not confirmed loses its effects, and so must run again.
 void key_commits::confirm(const key_ptr& key, const std::shared_ptr<key_commit>& ended) {
+  for (const auto& [request, reply] : ended->replies) {
+    if (request->has_only_read)
+      record_unwritten_send(*key->claim, *request, reply, keys_.parts().context);
+  }
   if (!keys_.limits().pipelined_commits && ended->outputs.empty()) return answer_all(*key, *ended);
   key->memory->confirm(key->claim->committed_version, ended->outputs,
                        keys_.then_advance(key, [key, ended] { answer_all(*key, *ended); }));

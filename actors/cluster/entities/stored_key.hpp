@@ -27,6 +27,7 @@ struct stored_request {
   bool is_accepted = true;  // It stems from a timer or a send, which was confirmed long ago.
   bool is_background = true;
   bool is_open = false;  // see `stored_key::open`
+  bool has_only_read = false;
 };
 using request_ptr = std::shared_ptr<stored_request>;
 
