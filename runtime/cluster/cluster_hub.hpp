@@ -237,7 +237,7 @@ class cluster_hub : public std::enable_shared_from_this<cluster_hub> {
       std::make_shared<detail::open_request_count>();
   // for services that this node does not run
   mutable published<std::map<std::string, std::shared_ptr<detail::lost_messages>>> losses_;
-  // The calls that are made while the actor is busy share one message, which owns their list. Any other task ends the list.
+  // The calls that are made while the actor is busy share one message, which owns their list. `post` ends the list.
   mutable std::mutex calls_lock_;
   mutable std::weak_ptr<call_list> open_list_;
   // Messages to a service that was removed and added again keep their order.

@@ -24,8 +24,6 @@ inline constexpr std::size_t max_open_sends = 100'000;
 inline constexpr duration streamed_send_time = std::chrono::minutes(1);
 /// A frame with several sends has about this size at most.
 inline constexpr std::size_t max_bytes_of_stream_frame = 16U << 10U;
-/// A frame has less than this besides the payload of its only send.
-inline constexpr std::size_t max_overhead_of_send = 4096;
 
 /// What many sends have in common.
 struct send_kind {

@@ -5,6 +5,8 @@
 
 #include <cmath>
 
+#include "actors/cluster/transport/link_stream.hpp"
+
 namespace troupe::cluster {
 
 wire::Frame make_hello(const cluster_context& context, const member& self) {
@@ -16,7 +18,7 @@ wire::Frame make_hello(const cluster_context& context, const member& self) {
   *hello.mutable_member() = self.record;
   *hello.mutable_clock() = context.clock_to_wire();
   hello.set_monotonic_ns(context.now.time_since_epoch().count());
-  hello.set_message_limit_bytes(context.settings.message_limit_bytes);
+  hello.set_message_limit_bytes(context.settings.message_limit_bytes + max_envelope_bytes);
   return frame;
 }
 

@@ -108,6 +108,8 @@ void link_stream::establish(const wire::Hello& hello) {
 error link_stream::send(const wire::Frame& frame, time_point now) {
   if (frame.has_heartbeat()) return write({clock_.stamp_heartbeat(frame, now)}, now);
   return write({.message = frame,
+                .inner_bytes = frame.call().payload().size() + frame.reply().payload().size() +
+                               frame.chunk().payload().size(),
                 .is_call = frame.has_call(),
                 .keeps_order = frame.has_chunk() || frame.reply().follows_chunks()},
                now);
@@ -116,6 +118,7 @@ error link_stream::send(const wire::Frame& frame, time_point now) {
 error link_stream::send(const wire::Call& call, time_point now,
                         const frame_stream::shared_body& payload) {
   return write({.message = call,
+                .inner_bytes = call.payload().size(),
                 .field = wire::Frame::kCallFieldNumber,
                 .is_call = true,
                 .payload = &payload},
@@ -125,6 +128,7 @@ error link_stream::send(const wire::Call& call, time_point now,
 error link_stream::send(const wire::Reply& reply, time_point now,
                         const frame_stream::shared_body& payload) {
   return write({.message = reply,
+                .inner_bytes = reply.payload().size(),
                 .field = wire::Frame::kReplyFieldNumber,
                 .keeps_order = reply.follows_chunks(),
                 .payload = &payload},
@@ -155,11 +159,15 @@ error link_stream::write(const content& sent, time_point now) {
   if (payload != nullptr)
     own_size += bytes_of_prefix(payload_field_of(sent.field), payload_size) + payload_size;
   const std::size_t size = own_size + (sent.field == 0 ? 0 : bytes_of_prefix(sent.field, own_size));
-  if (size > shared_limit_) {
-    return {errc::too_large, concat({"the message for ", peer_, " has ", std::to_string(size),
-                                     " bytes, and cluster.message_limit_bytes allows ",
-                                     std::to_string(shared_limit_)})};
-  }
+  const auto too_large = [this](std::size_t bytes, std::string_view unit, std::size_t limit) {
+    return error{errc::too_large,
+                 concat({"the message for ", peer_, " has ", std::to_string(bytes), unit,
+                         ", and cluster.message_limit_bytes allows ", std::to_string(limit)})};
+  };
+  if (const std::size_t inner = sent.inner_bytes + payload_size;
+      inner + max_envelope_bytes > own_limit_)
+    return too_large(inner, " bytes", own_limit_ - max_envelope_bytes);
+  if (size > shared_limit_) return too_large(size, " bytes with its envelope", shared_limit_);
   const bool may_wait = size > frame_stream::piece_bytes ||
                         (sent.is_call && stream_.small_backlog_bytes() > shared_limit_);
   if (may_wait && !sent.ignores_backlog && is_full())

@@ -6,11 +6,14 @@
 
 namespace troupe::cluster {
 
+/// What a frame may have beyond `cluster.message_limit_bytes`, which bounds only its message.
+inline constexpr std::uint32_t max_envelope_bytes = 4096;
+
 /// Turns the frames of one connection into bytes and back, within the limits of both sides.
 class link_stream {
  public:
   link_stream(bool is_outgoing, std::size_t message_limit_bytes)
-      : is_outgoing_(is_outgoing), own_limit_(message_limit_bytes) {}
+      : is_outgoing_(is_outgoing), own_limit_(message_limit_bytes + max_envelope_bytes) {}
 
   /// The handshake has succeeded, and has brought this from the peer.
   void establish(const wire::Hello& hello);
@@ -57,6 +60,7 @@ class link_stream {
  private:
   struct content {
     const google::protobuf::MessageLite& message;
+    std::size_t inner_bytes = 0;  // of the request, response or chunk in it, without `payload`
     int field = 0;  // of the frame; 0 if the message is the frame
     bool is_call = false;
     bool keeps_order = false;
@@ -68,7 +72,7 @@ class link_stream {
   [[nodiscard]] error write(const content& sent, time_point now);
 
   bool is_outgoing_;
-  std::size_t own_limit_;
+  std::size_t own_limit_;  // These two are for whole frames.
   std::size_t shared_limit_ = SIZE_MAX / 8;
   bool has_greeted_ = false;  // The peer has sent its last frame of the handshake.
   std::string peer_;

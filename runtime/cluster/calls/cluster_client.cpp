@@ -2,6 +2,7 @@
 
 #include <troupe/support/text.hpp>
 
+#include "actors/cluster/transport/link_stream.hpp"
 #include "runtime/cluster/calls/cluster_send.hpp"
 #include "runtime/cluster/calls/hop_spans.hpp"
 #include "runtime/cluster/entities/cluster_watches.hpp"
@@ -155,6 +156,13 @@ std::weak_ptr<const detail::keyed_request> link_to_awaiting_key(wire::Call& call
   return awaiting;
 }
 
+/// They take a call of any size, unlike an entity, which may be on any member.
+bool has_local_workers(const cluster_client::target& target) {
+  const auto desired = target.hub->desired();
+  const local_service* const local = desired->find(target.service);
+  return local != nullptr && !can_be_watched(local->offer) && !is_keyed(local->offer);
+}
+
 void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target,
                      const std::string& key, const detail::outgoing_request& request,
                      response_callback done, destination chosen,
@@ -163,8 +171,12 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
   recycled<call_request> owned = make_recycled<call_request>(SIZE_MAX);
   call_request& sent = *owned;
   std::string& payload = *sent.call.mutable_payload();
-  if (error problem = append_encoded(target->codecs.request, request.content.get(), payload))
-    return deliver_reply(*target, {}, detail::not_run(std::move(problem)), spilled.get(),
+  error unsendable = append_encoded(target->codecs.request, request.content.get(), payload);
+  if (!unsendable && payload.size() > target->hub->settings().message_limit_bytes &&
+      !has_local_workers(*target))
+    unsendable = check_message_size(*target->hub, payload.size());
+  if (unsendable)
+    return deliver_reply(*target, {}, detail::not_run(std::move(unsendable)), spilled.get(),
                          std::move(done));
   owned.get_deleter().bytes = payload.size() + key.size();
   using extra = resilience::retry_budget::extra;
@@ -259,12 +271,21 @@ bool has_open_messages(const cluster_client::target& target, const std::string& 
   return target.hub->order()->has_any(target.service, key);
 }
 
+/// Such a message goes through the cluster also to an entity of this node, where it is encoded and so measured.
+bool may_exceed_limit(const cluster_client::target& target,
+                      const detail::outgoing_request& request) {
+  const auto size = target.codecs.request.size;
+  return size != nullptr && target.codecs.is_serializable() &&
+         size(request.content.get()) + max_envelope_bytes >
+             target.hub->settings().message_limit_bytes;
+}
+
 error call_key_in_memory(const std::shared_ptr<const cluster_client::target>& target,
                          detail::local_keys& keys, const std::string& key,
                          detail::outgoing_request& request, response_callback& done) {
   // A key may move at any time, so it streams on no node.
   if (is_streamed(request)) request.attributes->stream->decline();
-  if (!has_open_messages(*target, key)) {
+  if (!has_open_messages(*target, key) && !may_exceed_limit(*target, request)) {
     if (std::optional<error> outcome = keys.call(key, request, done)) return *std::move(outcome);
   }
   send_to_owner(target, key, request, std::move(done));
@@ -314,8 +335,10 @@ std::optional<error> post_on_this_node(const cluster_client::target& target,
   const auto desired = target.hub->desired();
   const local_service* local = desired->find(target.service);
   if (const std::string* key =
-          key_kept_here(local, target, own_key, detail::or_defaults(request.attributes)))
-    return has_open_messages(target, *key) ? std::nullopt : local->keys->post(*key, request, mode);
+          key_kept_here(local, target, own_key, detail::or_defaults(request.attributes))) {
+    if (has_open_messages(target, *key) || may_exceed_limit(target, request)) return std::nullopt;
+    return local->keys->post(*key, request, mode);
+  }
   const bool is_directed =
       target.codecs.is_serializable() && !(own_key.empty() && target.calls.member.empty());
   if (is_directed || !has_stateless_workers(local, target.codecs) ||
@@ -484,7 +507,8 @@ std::shared_ptr<detail::entity_cell> cluster_client::key_in_memory() {
 
 error cluster_client::try_send(detail::outgoing_request& request, response_callback& done) {
   if (error problem = prepare(request)) return problem;
-  if (detail::entity_cell* const cell = is_streamed(request) ? nullptr : reached_cell()) {
+  if (detail::entity_cell* const cell = reached_cell();
+      cell != nullptr && !is_streamed(request) && !may_exceed_limit(*target_, request)) {
     error problem;
     if (cell->keys().requests().call(*cell, request, done, problem) !=
         detail::delivery::left_to_cluster)

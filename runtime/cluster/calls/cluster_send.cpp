@@ -40,13 +40,20 @@ std::shared_ptr<const send_kind> make_send_kind(const std::shared_ptr<const clus
           }};
 }
 
+error check_message_size(const cluster_hub& hub, std::size_t payload_bytes) {
+  const std::size_t limit = hub.settings().message_limit_bytes;
+  if (payload_bytes <= limit) return {};
+  return on_the_way({errc::too_large, concat({"the message has ", std::to_string(payload_bytes),
+                                              " bytes, and cluster.message_limit_bytes allows ",
+                                              std::to_string(limit)})});
+}
+
 error start_send(const cluster_hub& hub, std::shared_ptr<const send_kind> kind,
                  const std::string& key, std::string payload, log_context ids,
                  detail::send_mode mode) {
   if (key.size() > incoming_calls::max_key_bytes)
     return {errc::too_large, "a key has at most 512 bytes"};
-  if (payload.size() > hub.settings().message_limit_bytes)
-    return {errc::too_large, "the message is larger than cluster.message_limit_bytes"};
+  if (error problem = check_message_size(hub, payload.size())) return problem;
   detail::service_host& host = *hub.host();
   const auto permit = ids.request ? host.enter_nested() : host.enter();
   if (!permit) return permit.error();

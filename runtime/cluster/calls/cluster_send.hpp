@@ -9,6 +9,9 @@ namespace troupe::cluster {
     const std::shared_ptr<const cluster_hub>& hub, wire::Call call,
     const detail::shared_attributes& attributes);
 
+/// The same rule holds for a send and a call, wherever their receiver is.
+[[nodiscard]] error check_message_size(const cluster_hub& hub, std::size_t payload_bytes);
+
 /// Gives a send to the cluster, which counts its failure from then on. Without ids, it stems from outside of the node's services.
 [[nodiscard]] error start_send(const cluster_hub& hub, std::shared_ptr<const send_kind> kind,
                                const std::string& key, std::string payload, log_context ids,

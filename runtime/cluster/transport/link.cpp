@@ -99,7 +99,7 @@ void link::write_gathered_sends() {
 void link::publish_send_limit() {
   const bool has_room = is_established_ && !is_closed_ && !stream_.is_full() &&
                         stream_.max_bytes() > 2 * max_bytes_of_stream_frame;
-  send_limit_.store(has_room ? stream_.max_bytes() - max_overhead_of_send : 0,
+  send_limit_.store(has_room ? stream_.max_bytes() - max_envelope_bytes : 0,
                     std::memory_order_relaxed);
 }
 

@@ -155,6 +155,7 @@ struct codec {
   bool is_copyable = true;
   bool (*has_message)(const std::string& name) = nullptr;     // of a serializable `one_of`
   std::span<const std::string> (*message_names)() = nullptr;  // likewise
+  std::size_t (*size)(const void* value) = nullptr;           // `held_bytes`, if it is serializable
 };
 
 template <class T>
@@ -186,6 +187,8 @@ template <class T>
       }
     };
   }
+  if constexpr (serializable<T> && has_known_size<T>)
+    out.size = [](const void* value) { return held_bytes(*static_cast<const T*>(value)); };
   if constexpr (serializable_one_of<T>) {
     out.has_message = &T::has_message;
     out.message_names = &T::names;

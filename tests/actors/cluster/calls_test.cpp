@@ -421,7 +421,7 @@ TEST_F(calls, a_receiver_limits_the_retries_of_all_its_callers_together) {
 
 TEST_F(calls, a_message_that_is_too_large_fails_the_call_and_keeps_the_link) {
   auto request = request_for("once", key);
-  request.call.set_payload(std::string(1U << 20U, 'x'));
+  request.call.set_payload(std::string((1U << 20U) + 1, 'x'));
   EXPECT_EQ(call(0, request), "too_large");
   EXPECT_EQ(call(0, "once", key), "node-1");
   EXPECT_EQ(nodes.count(event::link_lost), 0U);

@@ -1,5 +1,6 @@
 #include "actors/cluster/calls/outgoing_sends.hpp"
 
+#include "actors/cluster/transport/link_stream.hpp"
 #include "tests/actors/cluster/cluster_fixture.hpp"
 
 namespace troupe::cluster {
@@ -81,8 +82,8 @@ TEST_F(send_batches, bring_a_thousand_sends_in_one_round_trip) {
 
 TEST_F(send_batches, take_sends_of_any_size_and_fail_only_one_that_is_too_large) {
   const auto large = send(5, 900'000);
-  const auto too_large = send(1, 1U << 20U);
-  const auto largest = send(1, (1U << 20U) - 80);
+  const auto too_large = send(1, (1U << 20U) + max_envelope_bytes);
+  const auto largest = send(1, 1U << 20U);
   const auto small = send(300, 1000);
   wait(2s);
   EXPECT_EQ(large->outcomes, (outcomes{{errc::none, 5}}));

@@ -168,6 +168,36 @@ TEST_F(linked_nodes, on_several_threads_keep_the_order_of_the_sends_to_a_service
   EXPECT_EQ(ask(remote, 0), last_step);
 }
 
+TEST_F(linked_nodes, have_one_limit_for_sends_and_calls_wherever_their_entity_is) {
+  using bytes = google::protobuf::BytesValue;
+  struct counter {
+    number operator()(const bytes& /*request*/) { return count = number_of(count.value() + 1); }
+    [[nodiscard]] number save() const { return count; }
+    void restore(const number& saved) { count = saved; }
+    number count = {};
+  };
+  constexpr std::uint32_t limit = 1U << 20U;
+  const auto small_limit = [](options& settings) { settings.cluster.message_limit_bytes = limit; };
+  const auto local = start("server", small_limit).add_keyed<counter>("counters");
+  cluster_node& client = start("client", small_limit);
+  std::ignore = handle_of(client, "counters");
+  bytes largest;
+  largest.mutable_value()->resize(limit - 4);
+  ASSERT_EQ(largest.ByteSizeLong(), limit);
+  bytes above = largest;
+  above.mutable_value()->push_back('x');
+  for (const auto& entity :
+       {local.for_key("a"), client.service<bytes, number>("counters").for_key("b")}) {
+    for (int call = 0; call < 3; ++call) ASSERT_TRUE(entity.call(bytes(), patience));
+    EXPECT_EQ(entity.send(above).code, errc::too_large);
+    const result<number> refused = entity.call(above, patience);
+    EXPECT_EQ(refused ? errc::none : refused.error().code, errc::too_large);
+    EXPECT_FALSE(entity.send(largest));
+    const result<number> count = entity.call(largest, patience);
+    EXPECT_EQ(count ? count->value() : -1, 5);
+  }
+}
+
 TEST_F(linked_nodes, take_sends_for_more_keys_than_may_be_under_way) {
   constexpr int keys = 300;
   constexpr int last_step = 5;
