@@ -26,7 +26,8 @@ LIMITS = {
     "stored_outbox": 152_000,
 }
 MESSAGES, LARGE_MESSAGES, ROUNDS = 4096, 16, 3
-SLOWDOWN = 30  # of the clock; the nodes still need their timers to join
+# Of the clock. A handler must seem as quick as without callgrind, or it gets a timed turn, as a stored one always does.
+SLOWDOWN, STORED_SLOWDOWN = 150, 30
 
 
 def dump(processes: list[Process], folder: Path) -> dict[str, Path]:
@@ -62,12 +63,12 @@ def count_workload(name: str, run: Callable[[int], object], processes: list[Proc
     return median(counts)
 
 
-def callgrind(programs: Path, folder: Path, role: str) -> list[str]:
+def callgrind(programs: Path, folder: Path, role: str, slowdown: int = SLOWDOWN) -> list[str]:
     slow_clock = programs.parent / "lib/libslow_clock.so"
     if not slow_clock.is_file() or not shutil.which("valgrind"):
         sys.exit(f"remote: counting needs valgrind on the PATH, and {slow_clock}")
     folder.mkdir(exist_ok=True)
-    return ["env", f"LD_PRELOAD={slow_clock}", f"SLOW_CLOCK={SLOWDOWN}", "valgrind", "-q", "--tool=callgrind",
+    return ["env", f"LD_PRELOAD={slow_clock}", f"SLOW_CLOCK={slowdown}", "valgrind", "-q", "--tool=callgrind",
             "--instr-atstart=no", "--vgdb=no", f"--callgrind-out-file={folder / role}"]
 
 
@@ -89,7 +90,7 @@ def count_stored(names: list[str], programs: Path, folder: Path, kept: Path | No
         return {}
     print("remote: starting the stored entities under callgrind", file=sys.stderr)
     with ExitStack() as cleanup:
-        process = start_stored(programs, cleanup, callgrind(programs, folder, "member"))
+        process = start_stored(programs, cleanup, callgrind(programs, folder, "member", STORED_SLOWDOWN))
         process.execute("instrument")
         return {name: count_workload(name, partial(process.query, STORED_WORKLOADS[name][0]), [process], folder, kept)
                 for name in names}

@@ -67,7 +67,7 @@ options options_of(const process_plan& plan) {
   if (!plan.is_server) settings.cluster.join = address(plan.server_port);
   // With seconds between heartbeats, a busy machine suspects no node. The server's first start takes seven of them.
   const bool is_clock_slow = secure_getenv("SLOW_CLOCK") != nullptr;
-  settings.cluster.heartbeat_interval = std::chrono::milliseconds(is_clock_slow ? 100 : 1000);
+  settings.cluster.heartbeat_interval = std::chrono::milliseconds(is_clock_slow ? 20 : 1000);
   if (plan.certificates.empty()) return settings;
   settings.cluster.certificate_file = plan.certificates / "node.pem";
   settings.cluster.key_file = plan.certificates / "node.key";
