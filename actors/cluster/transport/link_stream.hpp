@@ -61,7 +61,7 @@ class link_stream {
   struct content {
     const google::protobuf::MessageLite& message;
     std::size_t inner_bytes = 0;  // of the request, response or chunk in it, without `payload`
-    int field = 0;  // of the frame; 0 if the message is the frame
+    int field = 0;                // of the frame; 0 if the message is the frame
     bool is_call = false;
     bool keeps_order = false;
     bool ignores_backlog = false;
