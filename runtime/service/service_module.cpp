@@ -152,13 +152,15 @@ void service_module::resize(const std::vector<service_setting>& wanted, reload_r
 
 result<background_work> service_module::inspect_work() const {
   background_work work;
+  // What is found has the times of the simulation's own clock.
+  const duration lead = simulated_store::epoch - root_->environment().host->parts().simulated_epoch;
   for (const service_roster::branch& listed : root_->environment().processes->roster.branches()) {
     const std::shared_ptr<const local_keys> keys = listed.keys.lock();
     if (!keys) continue;
     if (keys->setup().cluster) continue;  // The cluster reports their work.
     keys->inspect([&](const entity_cell& cell) {
       if (cell.has_timers() && cell.alarm)
-        work.next_timer = std::min(work.next_timer, cell.alarm->due);
+        work.next_timer = std::min(work.next_timer, cell.alarm->due - lead);
       if (const char* const defect = defect_of_lifetime(cell))
         ++work.stray_actors[concat({"of '", keys->name(), "' ", defect})];
     });
