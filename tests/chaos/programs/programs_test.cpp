@@ -112,6 +112,10 @@ TEST(drawn_programs, give_the_same_run_for_a_seed) {
   }
 }
 
+TEST(drawn_programs, wait_for_the_local_timers_of_a_member_whose_clock_is_ahead) {
+  EXPECT_EQ(play_program(draw_program(424'733)).violations, std::vector<std::string>());
+}
+
 TEST(drawn_programs, shrink_to_what_their_failure_needs) {
   const auto has_timer = [](const program& tried) { return features_of(tried).contains("timer"); };
   std::uint64_t seed = 1;
